@@ -12,6 +12,6 @@ def __getattr__(name: str) -> object:
     if name not in registered_models():
         raise AttributeError(f"there is no model conf/model/{name}.yaml")
     from quorumlab.flows.deployed.model_form import model_form
-    from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+    from quorumlab.flows.services.registration.shared_work import shared
 
-    return current_planning_cache().once(f"form of the model {name}", lambda: model_form(name))
+    return shared(f"form of the model {name}", lambda: model_form(name))

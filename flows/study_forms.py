@@ -11,6 +11,6 @@ def __getattr__(name: str) -> object:
     if name not in own_studies():
         raise AttributeError(f"there is no study conf/study/{name}.yaml")
     from quorumlab.flows.deployed.study_form import study_form
-    from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+    from quorumlab.flows.services.registration.shared_work import shared
 
-    return current_planning_cache().once(f"form of the study {name}", lambda: study_form(name))
+    return shared(f"form of the study {name}", lambda: study_form(name))

@@ -21,7 +21,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from quorumlab.flows.config.parse.sweeps import key_of
+from quorumlab.flows.config.parse.override import Override
 from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_file, sqlite_url
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.experiment import WITH_PASSWORD, CallersPlace
@@ -29,7 +29,9 @@ from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.store.client import load_mlflow
 
 
-def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> ExperimentConfig:
+def with_callers_mlflow(
+    config: ExperimentConfig, overrides: Sequence[Override]
+) -> ExperimentConfig:
     """Return the configuration with the caller's MLflow choices.
 
     With `tracking=mlflow_caller`, the caller's store, experiment and run are used. With the default
@@ -42,7 +44,7 @@ def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> E
         # The password is not stored. It stays in the environment variable, where `tracking_address`
         # finds it.
         changes = {"uri": None if WITH_PASSWORD.search(store) else store, "caller": _chosen_place()}
-    elif tracking.kind == "mlflow_local" and "tracking" not in map(key_of, overrides):
+    elif tracking.kind == "mlflow_local" and all(each.slot != "tracking" for each in overrides):
         changes = {"passed_over": without_logins(_chosen_store() or "")}
     return config.model_copy(update={"tracking": tracking.model_copy(update=changes)})
 

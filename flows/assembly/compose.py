@@ -3,15 +3,11 @@
 The package's docstring lists the steps in order.
 
 The *base* configuration is composed from the overrides that are common to all combinations of a
-sweep. Each combination is then composed as a whole, and its point keeps only the sections that
+sweep. Each combination then gets a whole configuration, and its point keeps only the sections that
 differ from the base. Changing individual values of the base would not be enough: an override may
 select another file from a config group, and interpolations may depend on the override.
 
 `points.py` creates the points.
-
-`load_values` takes a snapshot of the user's project and briefly tests the model, so the functions
-here may take seconds and raise the model's errors. A cache (`planning_cache`) lets all points share
-one snapshot of the project.
 """
 
 from __future__ import annotations
@@ -26,20 +22,15 @@ from hydra.types import RunMode
 from quorumlab.flows.assembly.callers_mlflow import with_callers_mlflow
 from quorumlab.flows.assembly.command_line import with_command
 from quorumlab.flows.assembly.default_replicates import with_default_replicates
+from quorumlab.flows.assembly.loader import Loaded, Loader
 from quorumlab.flows.assembly.offered_intervention import say_if_only_offered
+from quorumlab.flows.assembly.point_configs import PointConfigs
 from quorumlab.flows.assembly.points import (
     StudyPoints,
     first_settings,
     points_of,
     scenarios_of,
     with_shared_points_once,
-)
-from quorumlab.flows.assembly.similar_points import SimilarPoints
-from quorumlab.flows.assembly.values import (
-    checked_points,
-    load_values,
-    note_policies,
-    read_values,
 )
 from quorumlab.flows.assembly.variables import check_variables
 from quorumlab.flows.config.compose.derived_values import with_needed_interpolations
@@ -49,12 +40,15 @@ from quorumlab.flows.config.compose.merge import (
     unresolved,
 )
 from quorumlab.flows.config.compose.studies import expect_one_study
-from quorumlab.flows.config.parse.given import Given, Parts, Rows, as_typed
+from quorumlab.flows.config.compose.values import read_values
+from quorumlab.flows.config.parse.given import Parts, Rows, as_typed
 from quorumlab.flows.config.parse.hydra_errors import explained
+from quorumlab.flows.config.parse.named_points import NamedPoints, checked_points
 from quorumlab.flows.config.parse.names import as_name
+from quorumlab.flows.config.parse.override import Kind, Override, key_of, parse
 from quorumlab.flows.config.parse.refusals import refuse_hostile
-from quorumlab.flows.config.parse.spelling import for_hydra, override_value
-from quorumlab.flows.config.parse.sweeps import expand, key_of
+from quorumlab.flows.config.parse.spelling import override_value
+from quorumlab.flows.config.parse.sweeps import expand, shared_by
 from quorumlab.flows.config.points.factor_checks import Compose, expect_settable_later
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
@@ -63,11 +57,11 @@ from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.planning.point_maker import drawn_ends
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS
 from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.variables import ENV_SET
 from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.messages import expect_known, shortened
-from quorumlab.sim_core.user_models.settings.variables import ENV_SET
 
-Expansion = tuple[list[str], list[list[str]]]
+Expansion = tuple[list[Override], list[list[Override]]]
 """The overrides that are common to all combinations of a sweep, and those of each combination."""
 
 
@@ -109,16 +103,18 @@ def compose_experiment(
         *as_typed(given, parts),
         *(_as_point(label, words) for label, words in (points or {}).items()),
     ]
-    with initialized(overrides, config_name) as (overrides, workspace):
-        common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
+    with initialized(overrides, config_name) as (parsed, workspace):
+        loader = Loader(config_name, workspace.get("workspace"))
+        common, sweeps = _expand_sweeps(config_name, parsed, multirun=multirun)
         first = [*sweeps[0], *given[0]]
-        note_policies(itertools.chain(*sweeps, *given, *(points or {}).values()))
+        loader.note_policies(itertools.chain(*sweeps, *given))
         if preview is not None:
-            with explained(overrides):
+            with explained(parsed):
                 preview({**unresolved(config_name, first).values, **workspace})
         added = checked_points({label: list(words) for label, words in (points or {}).items()})
+        loader.note_policies_of(added)
         config, expanded, example = _load_study(
-            config_name, overrides, (common, sweeps), added, given, parts
+            loader, parsed, (common, sweeps), added, given, parts
         )
         all_points = expanded.points
         config = with_default_replicates(config.model_copy(update=workspace))
@@ -128,35 +124,34 @@ def compose_experiment(
 
             config = with_observations(config, all_points)
         _expect_stepped_alike(config, all_points)
-        _warn_of_drawn(config, overrides)
-        say_if_only_offered(config, all_points)
+        _warn_of_drawn(config, parsed)
+        say_if_only_offered(loader.offered_steps, config, all_points)
         check_variables(config, all_points, unresolved(config_name, first).values)
         config, all_points = with_needed_interpolations(config, all_points)
-        expect_settable_later(drawn_ends(config), _composer(config_name, example))
+        expect_settable_later(drawn_ends(config), _composer(loader, example))
         expanded = with_shared_points_once(config, expanded._replace(points=all_points))
         config = _with_baseline(config, expanded)
-        flags = _flags(config_name, multirun=multirun and (sweeps != [overrides] or any(given)))
-        return with_command(with_callers_mlflow(config, overrides), typed, flags), expanded.points
+        flags = _flags(config_name, multirun=multirun and (sweeps != [parsed] or any(given)))
+        return with_command(with_callers_mlflow(config, parsed), typed, flags), expanded.points
 
 
 def _load_study(
-    config_name: str,
-    overrides: Sequence[str],
+    loader: Loader,
+    overrides: Sequence[Override],
     expansion: Expansion,
-    added: Mapping[str, list[str]],
+    added: NamedPoints,
     given: Rows,
     parts: Parts,
-) -> tuple[ExperimentConfig, StudyPoints, Sequence[str]]:
+) -> tuple[ExperimentConfig, StudyPoints, Sequence[Override]]:
     """Return the configuration, the points, and the overrides of the first point.
 
     See `compose_experiment` for the arguments.
     """
     common, sweeps = expansion
-    common = [*common, *(word for word in given[0] if all(word in row for row in given))]
+    common = [*common, *shared_by(given)]
     parts_of_sweeps = [part_names for _ in sweeps for part_names in parts or [()] * len(given)]
     sweeps = [[*sweep, *row] for sweep in sweeps for row in given]
-    note_policies(itertools.chain(*sweeps))
-    base, study = _load_base(config_name, common, sweeps[0], added)
+    base, study, _ = _load_base(loader, common, sweeps[0], added)
     study |= added
     config = experiment_config(base)
     if config.optimise.factors:
@@ -164,10 +159,10 @@ def _load_study(
             "optimise.factors: this setting is for an optimisation. Start it with `quorumlab "
             "optimise`, which chooses the points"
         )
-    similar = SimilarPoints(config_name, common)
-    scenarios = scenarios_of(config, similar, common, sweeps, study, parts_of_sweeps)
+    configs = PointConfigs(loader, common)
+    scenarios = scenarios_of(config, configs, common, sweeps, study, parts_of_sweeps)
     _warn_of_replaced(overrides, study)
-    expanded = points_of(config, similar, common, scenarios)
+    expanded = points_of(config, configs, common, scenarios)
     if config.design.kind != "none":
         first = config.with_settings(scenarios[0].point.settings) if scenarios else config
         from quorumlab.flows.assembly.tables.scenarios import with_reading_of_scenarios
@@ -234,16 +229,16 @@ def _with_baseline(config: ExperimentConfig, study: StudyPoints) -> ExperimentCo
     return config.model_copy(update={"comparison": comparison})
 
 
-def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
+def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[Override]) -> None:
     drawn = config.drawn_keys
-    for word in (word for word in overrides if key_of(word) in drawn and "," not in word):
-        text = f"{shortened(word)} has no effect, because this key is drawn"
-        warn_early(text)
+    for override in overrides:
+        if override.slot in drawn and "," not in override.text:
+            warn_early(f"{shortened(str(override))} has no effect, because this key is drawn")
 
 
 @accepting_snapshot()
 def compose_optimisation(
-    overrides: Sequence[str], *, config_name: str = "config", given: Sequence[Given] = ()
+    overrides: Sequence[str], *, config_name: str = "config", given: Sequence[Override] = ()
 ) -> ExperimentConfig:
     """Return the configuration of an optimisation.
 
@@ -253,28 +248,29 @@ def compose_optimisation(
         ConfigurationError: a key or a config group option is unknown, or a value is invalid or has
             the wrong type. Also raised if the study has named points, a sweep or a design.
     """
-    typed = [*overrides, *given]
-    with initialized(overrides, config_name) as (overrides, workspace):
-        overrides, sweeps = _expand_sweeps(config_name, overrides, multirun=False)
-        overrides += given
-        values, study = load_values(config_name, overrides)
+    typed = [*overrides, *map(str, given)]
+    with initialized(overrides, config_name) as (parsed, workspace):
+        loader = Loader(config_name, workspace.get("workspace"))
+        parsed, sweeps = _expand_sweeps(config_name, parsed, multirun=False)
+        parsed += given
+        values, study, written = loader.load(parsed)
         config = with_default_replicates(experiment_config(values).model_copy(update=workspace))
         if study or len(sweeps) > 1 or config.design.kind != "none":
             raise ConfigurationError(
                 "an optimisation chooses its points itself: leave out the design, any sweep and "
                 "the study's points, and put the settings to vary into optimise.factors"
             )
-        config = with_callers_mlflow(config, overrides)
+        config = with_callers_mlflow(config, parsed)
         config = with_command(_with_draws(config, [{}]), typed, _flags(config_name))
-        say_if_only_offered(config)
-        check_variables(config, [], unresolved(config_name, overrides).values)
+        say_if_only_offered(loader.offered_steps, config)
+        check_variables(config, [], written)
         from quorumlab.flows.assembly.search import with_choices
 
-        return with_choices(config, _composer(config_name, overrides))
+        return with_choices(config, _composer(loader, parsed))
 
 
-def _composer(config_name: str, overrides: Sequence[str]) -> Compose:
-    return lambda more: load_values(config_name, [*overrides, *more])[0]
+def _composer(loader: Loader, overrides: Sequence[Override]) -> Compose:
+    return lambda more: loader.load([*overrides, *more]).values
 
 
 def job_values(
@@ -287,38 +283,37 @@ def job_values(
     Raises:
         ConfigurationError: a key or a config group option is unknown.
     """
-    with initialized(overrides, config_name) as (overrides, workspace):
-        common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
-        has_no_program = "model=external" in common and "program" not in map(key_of, overrides)
-        values, study = (
-            read_values(config_name, common)
-            if has_no_program
-            else _load_base(config_name, common, sweeps[0], {})
-        )
+    with initialized(overrides, config_name) as (parsed, workspace):
+        loader = Loader(config_name, workspace.get("workspace"))
+        common, sweeps = _expand_sweeps(config_name, parsed, multirun=multirun)
+        has_program = any(override.slot == "program" for override in parsed)
+        if Override("model", "external") in common and not has_program:
+            values, study, _composition = read_values(config_name, common)
+        else:
+            values, study, _written = _load_base(loader, common, sweeps[0], {})
         if len(sweeps) > 1:
-            similar = SimilarPoints(config_name, common)
-            scenarios = scenarios_of(experiment_config(values), similar, common, sweeps, study)
+            configs = PointConfigs(loader, common)
+            scenarios = scenarios_of(experiment_config(values), configs, common, sweeps, study)
             study = {
-                scenario.point.label: [word for word in scenario.overrides if word not in common]
+                scenario.point.label: [
+                    str(each) for each in scenario.overrides if each not in common
+                ]
                 for scenario in scenarios
             }
     values.pop(INTERPOLATIONS, None)
     return values | {key: str(path) for key, path in workspace.items()} | {"points": study}
 
 
-def _warn_of_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) -> None:
-    for word in overrides:
-        is_replaced = all(
-            key_of(word) in map(key_of, point_overrides) for point_overrides in study.values()
-        )
-        if study and is_replaced and "={" not in word:
-            text = (
-                f"{shortened(word)} has no effect, because every point of the study sets this key"
+def _warn_of_replaced(overrides: Sequence[Override], study: NamedPoints) -> None:
+    for override in overrides:
+        is_replaced = all(override.slot in map(key_of, words) for words in study.values())
+        if study and is_replaced and not override.text.startswith("{"):
+            warn_early(
+                f"{shortened(str(override))} has no effect, because every point of the study sets this key"
             )
-            warn_early(text)
 
 
-def _expand_sweeps(config_name: str, overrides: list[str], *, multirun: bool) -> Expansion:
+def _expand_sweeps(config_name: str, overrides: list[Override], *, multirun: bool) -> Expansion:
     """Return the overrides that are common to all combinations, and those of each combination."""
     typed = expand(overrides)
     provide_plugins(typed[0])
@@ -329,47 +324,46 @@ def _expand_sweeps(config_name: str, overrides: list[str], *, multirun: bool) ->
     params = [f"{key}={value}" for key, value in (settings["sweeper"]["params"] or {}).items()]
     refuse_hostile(params, source="hydra.sweeper.params: ")
     if params:
-        sweeps = expand([*map(for_hydra, params), *overrides])
+        sweeps = expand([*map(parse, params), *overrides])
     else:
         sweeps = typed if multirun or len(typed) > 1 else [overrides]
     expect_one_study(sweeps)
-    return [word for word in sweeps[0] if all(word in sweep for sweep in sweeps)], sweeps
+    return shared_by(sweeps), sweeps
 
 
 def _load_base(
-    config_name: str, common: list[str], first: list[str], added: Mapping[str, list[str]]
-) -> tuple[dict[str, Any], dict[str, list[str]]]:
+    loader: Loader, common: list[Override], first: list[Override], added: NamedPoints
+) -> Loaded:
     """Load the values that all points share, and the study's points.
 
     If the sweep supplies the model or a required value, the sweep's first combination is loaded
     instead.
     """
-    swept = [word for word in first if word not in common]
-    if any(key_of(word) == "model" or isinstance(word, Given) for word in swept):
-        return load_values(config_name, first)
+    swept = [override for override in first if override not in common]
+    if any(override.slot == "model" or override.kind is Kind.GIVEN for override in swept):
+        return loader.load(first)
     # These keys cannot be swept, which `scenarios_of` reports later. If the base configuration
     # lacked them, the user would instead be told that they are missing.
-    if any(key_of(word).startswith(("experiment.", "comparison.")) for word in swept):
-        return load_values(config_name, first)
+    if any(override.slot.startswith(("experiment.", "comparison.")) for override in swept):
+        return loader.load(first)
     if first != common:  # test the model with these values, not with its defaults
         with suppress(ConfigurationError):  # reported when the point is composed
-            load_values(config_name, first)
+            loader.load(first)
     try:
-        return load_values(config_name, common)
+        return loader.load(common)
     except ConfigurationError as error:
         with explained(first):
-            study = checked_points(
-                unresolved(config_name, first).values.get("points") or {}
-            ) | dict(added)
+            written = unresolved(loader.config_name, first).values
+            study = checked_points(written.get("points") or {}) | added
         # The interpolation may refer to a key that only the points set.
         if study and "Interpolation key" in str(error):
-            return load_values(config_name, [*first, *first_settings(study)])
+            return loader.load([*first, *first_settings(study)])
         # Importing the model may fail without the environment variables that the points set.
-        variables = [w for w in next(iter(study.values()), []) if key_of(w).startswith(ENV_SET)]
-        variables = expand(list(map(for_hydra, variables)))[0]
+        of_first_point = map(parse, next(iter(study.values()), []))
+        variables = expand([each for each in of_first_point if each.slot.startswith(ENV_SET)])[0]
         if first == common and not variables:
             raise
-        return load_values(config_name, [*first, *variables])
+        return loader.load([*first, *variables])
 
 
 def _with_draws(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> ExperimentConfig:

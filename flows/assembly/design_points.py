@@ -6,13 +6,13 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
-from quorumlab.flows.assembly.similar_points import SimilarPoints
+from quorumlab.flows.assembly.point_configs import PointConfigs
 from quorumlab.flows.assembly.tables.scenarios import scenarios_of
-from quorumlab.flows.assembly.values import load_values
 from quorumlab.flows.config.compose.derived_values import texts_in, why_composed
 from quorumlab.flows.config.compose.merge import unresolved
 from quorumlab.flows.config.compose.variables import decides_the_process
 from quorumlab.flows.config.files.choices import is_group
+from quorumlab.flows.config.parse.override import Override
 from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.config.points.factor_checks import check_ends, given_in, refuse_unfit
 from quorumlab.sim_core.errors import ConfigurationError
@@ -41,8 +41,8 @@ Labelled = tuple[str, Coordinates]
 def design_points(
     config: ExperimentConfig,
     base: ExperimentConfig,
-    overrides: Sequence[str],
-    similar: SimilarPoints,
+    overrides: Sequence[Override],
+    configs: PointConfigs,
 ) -> list[Point]:
     """Return the points of a configuration's design. Each is made like a point of a sweep.
 
@@ -50,7 +50,7 @@ def design_points(
         config: The configuration that defines the design.
         base: Each point stores the settings that differ from this configuration.
         overrides: The overrides from which `config` was composed.
-        similar: Composes the points of the experiment.
+        configs: Makes the configurations of the points.
 
     Raises:
         ConfigurationError: a factor or one of its values is invalid. The message names the factor
@@ -59,7 +59,7 @@ def design_points(
     factors, rows, labels, place = _rows_of(config)
     planner_of(config).check_run_limit(len(rows))
     refuse_unfit(factors, place)
-    written = unresolved(similar.config_name, overrides).values
+    written = unresolved(configs.loader.config_name, overrides).values
     settings = config.model_dump(mode="json")
     # Hydra checks these keys itself. They may be variables, which the settings do not contain.
     for_hydra = [
@@ -68,8 +68,8 @@ def design_points(
         if not is_group(key) and (decides_the_process(key, written) or why_composed(settings, key))
     ]
 
-    def compose(more: Sequence[str]) -> dict[str, Any]:
-        return load_values(similar.config_name, [*overrides, *more])[0]
+    def compose(more: Sequence[Override]) -> dict[str, Any]:
+        return configs.loader.load([*overrides, *more]).values
 
     checked = {key: factor for key, factor in factors.items() if key not in for_hydra}
     check_ends(checked, rows, compose, place, may_add=True)
@@ -79,10 +79,10 @@ def design_points(
     base_values = base.model_dump(mode="json")
     points = []
     for (label, coordinates), row in zip(labels, rows, strict=True):
-        words = [f"{key}={spell(row[key])}" for key, spell in spellings.items() if key in row]
-        values = {key: value for key, value in row.items() if key not in spellings}
+        typed = [Override(key, spell(row[key])) for key, spell in spellings.items() if key in row]
+        values = [Override.given(key, value) for key, value in row.items() if key not in spellings]
         try:
-            composed = similar.config_of([*overrides, *words], values)
+            composed = configs.config_of([*overrides, *typed, *values])
         except ConfigurationError as error:
             given = ", ".join(f"{key}={value}" for key, value in row.items())
             raise ConfigurationError(f"point {label} ({given}): {error}") from error

@@ -16,7 +16,7 @@ table. A key also counts as set if its interpolation depends on a key that is se
     model=market intervention.step=10       tax is set to 0 at step 10
 
 Once any key of the section is set, all its defaults apply. This is because the values may together
-describe one policy, and a form shows all of them. `load_values` (`values.py`) decides separately
+describe one policy, and a form shows all of them. `Loader.without_offer` decides separately
 for each point whether the intervention applies, so a study's baseline can stay without one. Stored
 settings contain only interventions that apply, so the decision is never repeated for stored
 settings.
@@ -24,91 +24,56 @@ settings.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from functools import partial
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from quorumlab.flows.config.compose.derived_values import texts_in
-from quorumlab.flows.config.compose.merge import unresolved
-from quorumlab.flows.config.parse.sweeps import key_of
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
-from quorumlab.sim_core.model_interface.registry import experiment_config
-from quorumlab.sim_core.model_process.protocol import APPLY
+from quorumlab.flows.config.compose.values import Composed
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.points.derived import following, overlap
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.early_warnings import note_early
-from quorumlab.sim_core.user_models.settings.intervention import (
-    SECTION,
-    STEP,
-    factors_in,
-    note_functions,
-)
+from quorumlab.sim_core.user_models.settings.intervention import SECTION, STEP, factors_in
 
 Values = dict[str, Any]
 
 
-def without_offer(
-    values: Values, config_name: str, overrides: Sequence[str], complete: Callable[[Values], Values]
-) -> Values:
-    """Return the composed values, without the intervention if only the model's file sets it.
-
-    Args:
-        values: The composed values.
-        config_name: The name of the primary file in `conf/`.
-        overrides: The overrides from which the values were composed.
-        complete: Adds the model's parameters to the values. The parameters are needed to find the
-            keys that the columns of a table set.
-    """
+def has_intervention(values: Values) -> bool:
+    """Return whether composed values give a user's model an intervention with a step."""
     section = values.get(SECTION)
-    if values["model"] != "external" or not isinstance(section, dict):
-        return values
-    if section.get(STEP) is None:  # no intervention, or a mistake that the schema reports
-        return values
-    composition = unresolved(config_name, overrides)
-    keys = {key_of(word).lstrip("~") for word in overrides}
-    keys.update(key for _, key, _ in factors_in(values))
-    for file in composition.files:
+    is_section = values["model"] == "external" and isinstance(section, dict)
+    return is_section and values[SECTION].get(STEP) is not None
+
+
+def is_asked_for(composed: Composed, given_keys: Iterable[str]) -> bool:
+    """Return whether something other than the model's file sets a key of the intervention.
+
+    `given_keys` are the keys of the overrides and of the columns of tables.
+    """
+    keys = {*given_keys, *(key for _, key, _ in factors_in(composed.values))}
+    for file in composed.composition.files:
         if not file.config_name.startswith("model/"):
             keys.update(file.values)
-    if _has_table(values):
-        tables = repr([values["program"], values["design"], values["uncertainty"]])
-        find = partial(_keys_of_tables, values, complete)
-        keys.update(current_planning_cache().once(f"keys of {tables}", find))
     keys.discard("")  # the key of an empty file
-    if overlap([*keys, *following(texts_in(composition.values), keys)], [SECTION]):
-        return values
-    # Points with and without the intervention's function must share one project version.
-    note_functions([section.get(APPLY)])
-    _offered_steps().append(section[STEP])
-    return {key: value for key, value in values.items() if key != SECTION}
+    return overlap([*keys, *following(texts_in(composed.composition.values), keys)], [SECTION])
 
 
-def say_if_only_offered(config: ExperimentConfig, points: Sequence[Point] = ()) -> None:
+def say_if_only_offered(
+    steps: Sequence[object], config: ExperimentConfig, points: Sequence[Point] = ()
+) -> None:
     """Print a note if the model's file declares an intervention that no point uses.
 
-    The user may have expected the intervention in the model's file to apply automatically.
+    The user may have expected the intervention in the model's file to apply automatically. `steps` are
+    those of the interventions that were removed.
     """
-    steps = _offered_steps()
     is_used = getattr(config, SECTION, None) or any(point.settings.get(SECTION) for point in points)
     if steps and not is_used:
         text = f"the intervention in the model's file is not applied. To apply it, set {SECTION}.{STEP}={steps[0]}"
         note_early(text)
 
 
-def _offered_steps() -> list[object]:
-    """Return the steps of the interventions that were removed while composing this experiment."""
-    return current_planning_cache().once("steps of offered interventions", list)
-
-
-def _has_table(values: Values) -> bool:
+def has_table(values: Values) -> bool:
+    """Return whether composed values have a table of scenarios or of draws."""
     design = values.get("design") or {}
     uncertainty = values.get("uncertainty") or {}
     return design.get("kind") == "table" or uncertainty.get("table") is not None
-
-
-def _keys_of_tables(values: Values, complete: Callable[[Values], Values]) -> list[str]:
-    config = experiment_config(complete(values))
-    from quorumlab.flows.assembly.tables.scenarios import keys_set_by_tables
-
-    return keys_set_by_tables(config, current_planning_cache().workspace or config.workspace)

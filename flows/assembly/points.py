@@ -22,13 +22,14 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
 from typing import Any, NamedTuple
 
-from quorumlab.flows.assembly.similar_points import SimilarPoints
-from quorumlab.flows.assembly.values import in_point
+from quorumlab.flows.assembly.point_configs import PointConfigs
 from quorumlab.flows.config.parse.given import Parts
-from quorumlab.flows.config.parse.spelling import for_hydra
-from quorumlab.flows.config.parse.sweeps import expand, key_of
+from quorumlab.flows.config.parse.named_points import NamedPoints, in_point
+from quorumlab.flows.config.parse.override import Override, parse
+from quorumlab.flows.config.parse.sweeps import expand, shared_by
 from quorumlab.flows.config.points.labels import (
     coordinates_of,
     label_from,
@@ -59,7 +60,7 @@ class Scenario(NamedTuple):
     point: Point
     name: str
     """The label of the named point, if any."""
-    overrides: list[str]
+    overrides: list[Override]
     design: DesignConfig
     has_own_design: bool
     own_label: str = ""
@@ -76,17 +77,17 @@ class StudyPoints(NamedTuple):
 
 def scenarios_of(
     config: ExperimentConfig,
-    similar: SimilarPoints,
-    common: Sequence[str],
-    sweeps: Sequence[Sequence[str]],
-    study: Mapping[str, list[str]],
+    configs: PointConfigs,
+    common: Sequence[Override],
+    sweeps: Sequence[Sequence[Override]],
+    study: NamedPoints,
     parts_of_sweeps: Parts = (),
 ) -> list[Scenario]:
     """Combine each combination of the sweep with each combination of each named point.
 
     Args:
         config: The base configuration.
-        similar: Composes the points of the experiment.
+        configs: Makes the configurations of the points.
         common: The overrides that all combinations of the sweep share.
         sweeps: The complete overrides of each combination of the sweep.
         study: The overrides of each named point, by label.
@@ -99,16 +100,20 @@ def scenarios_of(
     # Composing each point takes time, so a sweep that is too large is refused first.
     planner_of(config).check_run_limit(len(sweeps) * max(1, len(variants)))
     has_parts = len(variants) > len(study) or any(variant.has_design for variant in variants)
-    swept = {word for sweep in sweeps for word in sweep if word not in common}
+    shared = set(common)
+    swept = set[Override]().union(*sweeps) - shared
     short = shortened_paths(swept.union(*(variant.swept for variant in variants)))
     base = config.model_dump(mode="json")
     change_section = PointNames.of(load_model(config.model)).change_section
     pattern = config.experiment.labels
     patterned = parts_for(pattern, {v.name: v.overrides for v in variants if v.swept})
 
-    def label_with(name: str, overrides: Sequence[str]) -> str:
-        words = (label_of(short.get(word, word), change_section) for word in overrides)
-        return "_".join(filter(None, [name, *words]))
+    @cache
+    def word_of(override: Override) -> str:
+        return label_of(short.get(override, override), change_section)
+
+    def label_with(name: str, overrides: Sequence[Override]) -> str:
+        return "_".join(filter(None, [name, *map(word_of, overrides)]))
 
     def own_label(variant: _Variant) -> str:
         if pattern and variant.name in patterned:
@@ -116,17 +121,17 @@ def scenarios_of(
         return label_with(variant.name, variant.swept)
 
     # One override for each key that a named point sets.
-    of_names = {key_of(word): word for variant in variants for word in variant.overrides}.values()
+    of_names = {each.slot: each for variant in variants for each in variant.overrides}.values()
 
     def coordinates_with(
-        variant: _Variant, varying: Sequence[str], settings: Mapping[str, Any]
+        variant: _Variant, varying: Sequence[Override], settings: Mapping[str, Any]
     ) -> Coordinates:
-        def of_override(override: str) -> Coordinates:
-            word = label_with("", [override])
-            is_shortened = word != label_of(override, change_section)
+        def of_override(override: Override) -> Coordinates:
+            word = word_of(override)
+            is_shortened = override in short and word != label_of(override, change_section)
             return coordinates_of(override, word, settings, is_shortened=is_shortened)
 
-        values = {k: v for word in of_names for k, v in setting_of(word, settings).items()}
+        values = {k: v for each in of_names for k, v in setting_of(each, settings).items()}
         own = Coordinates.joined(
             [
                 Coordinates.named(variant.name, values if variant.name else {}, are_swept=False),
@@ -137,9 +142,9 @@ def scenarios_of(
             own = Coordinates(name=own_label(variant), swept=own.swept)
         return Coordinates.joined([own, *map(of_override, varying)])
 
-    candidates: list[tuple[str, dict[str, Any], _Variant, list[str], DesignConfig]] = []
+    candidates: list[tuple[str, dict[str, Any], _Variant, list[Override], DesignConfig]] = []
     for sweep, sweep_parts in zip(sweeps, parts_of_sweeps or [()] * len(sweeps), strict=True):
-        varying = [word for word in sweep if word not in common]
+        varying = [override for override in sweep if override not in shared]
         for variant in variants or [_Variant("", [], [])]:
             label = label_with(own_label(variant), varying) or "+".join(sweep_parts)
             if not label and not varying:
@@ -148,7 +153,7 @@ def scenarios_of(
                 label = "base"
             overrides = [*sweep, *variant.overrides]
             with in_point(variant.name):
-                composed = similar.config_of(overrides)
+                composed = configs.config_of(overrides)
                 design = composed.design
                 if variant.has_design:
                     composed = composed.model_copy(update={"design": config.design})
@@ -177,43 +182,43 @@ class _Variant(NamedTuple):
     """One combination of a named point's overrides."""
 
     name: str
-    overrides: list[str]
-    swept: list[str]
+    overrides: list[Override]
+    swept: list[Override]
     """The overrides that vary between the combinations of the named point."""
 
     @property
     def has_design(self) -> bool:
-        return any(is_within(key_of(word), ["design"]) for word in self.overrides)
+        return any(is_within(override.slot, ["design"]) for override in self.overrides)
 
 
 def _variants(name: str, typed: Sequence[str]) -> Iterator[_Variant]:
-    words = list(map(for_hydra, typed))
+    overrides = list(map(parse, typed))
     with in_point(name):
-        combinations = expand(words)
-    if {*combinations[0]} <= {*words}:  # the named point has no sweep
-        combinations = [words]
-    shared = set(combinations[0]).intersection(*combinations)
+        combinations = expand(overrides)
+    if {*combinations[0]} <= {*overrides}:  # the named point has no sweep
+        combinations = [overrides]
+    shared = shared_by(combinations)
     for combination in combinations:
-        yield _Variant(name, combination, [word for word in combination if word not in shared])
+        yield _Variant(name, combination, [each for each in combination if each not in shared])
 
 
-def first_settings(study: Mapping[str, list[str]]) -> list[str]:
+def first_settings(study: NamedPoints) -> list[Override]:
     """Return the overrides of a study's first point, without its design."""
     first = next(_variants(*next(iter(study.items()))))
-    return [word for word in first.overrides if not is_within(key_of(word), ["design"])]
+    return [each for each in first.overrides if not is_within(each.slot, ["design"])]
 
 
 def points_of(
     config: ExperimentConfig,
-    similar: SimilarPoints,
-    common: list[str],
+    configs: PointConfigs,
+    common: Sequence[Override],
     scenarios: Sequence[Scenario],
 ) -> StudyPoints:
     """Return the points of the scenarios. A scenario with a design gives a point per design row.
 
     Args:
         config: The base configuration.
-        similar: Composes the points of the experiment.
+        configs: Makes the configurations of the points.
         common: The overrides that all scenarios share.
         scenarios: The result of `scenarios_of`.
 
@@ -225,7 +230,7 @@ def points_of(
             return StudyPoints([], {})
         from quorumlab.flows.assembly.design_points import design_points
 
-        return StudyPoints(design_points(config, config, common, similar), {})
+        return StudyPoints(design_points(config, config, common, configs), {})
     points: list[Point] = []
     aliases: dict[str, str] = {}
     taken = {name for scenario in scenarios for name in (scenario.name, scenario.point.label)}
@@ -235,7 +240,7 @@ def points_of(
             points.append(scenario.point)
         else:
             with in_point(scenario.name if scenario.has_own_design else ""):
-                points += _design_rows_in_scenario(config, similar, scenario, len(points))
+                points += _design_rows_in_scenario(config, configs, scenario, len(points))
             n_alike = 1 if scenario.has_own_design else len(scenarios)
             planner_of(config).check_run_limit(max(len(points), n_alike * (len(points) - first)))
         aliases.setdefault(scenario.name, points[first].label)
@@ -247,7 +252,7 @@ def points_of(
 
 
 def _design_rows_in_scenario(
-    config: ExperimentConfig, similar: SimilarPoints, scenario: Scenario, n_before: int
+    config: ExperimentConfig, configs: PointConfigs, scenario: Scenario, n_before: int
 ) -> Iterator[Point]:
     design = scenario.design
     if design.kind in ("morris", "saltelli"):
@@ -265,7 +270,7 @@ def _design_rows_in_scenario(
     from quorumlab.flows.assembly.design_points import design_points
 
     for n, row in enumerate(
-        design_points(scenario_config, base, scenario.overrides, similar), n_before + 1
+        design_points(scenario_config, base, scenario.overrides, configs), n_before + 1
     ):
         pieces = [scenario.point, row] if scenario.has_own_design else [row, scenario.point]
         label = "_".join(piece.label for piece in pieces)

@@ -78,17 +78,19 @@ def _parse(words: Sequence[str]) -> tuple[argparse.Namespace, list[str]]:
 
 
 def _settings(options: argparse.Namespace, choices: Sequence[str]) -> dict[str, Any]:
-    from quorumlab.flows.assembly.values import read_values
     from quorumlab.flows.config.compose.merge import initialized
+    from quorumlab.flows.config.compose.values import read_values
     from quorumlab.flows.config.parse.command import choose_model
-    from quorumlab.sim_core.user_models.model import offered_parameters
+    from quorumlab.sim_core.user_models.binder import ExternalBinder
+    from quorumlab.sim_core.user_models.model import EXTERNAL
 
     config_name = (options.config_name or "config").removesuffix(".yaml")
     overrides = [*choose_model(options.model, options.python), *choices]
-    with initialized(overrides, config_name) as (checked, _):
-        values, _ = read_values(config_name, checked)
+    with initialized(overrides, config_name) as (parsed, folders):
+        values = read_values(config_name, parsed).values
         if values["model"] == "external" and values.get("program"):
-            values["parameters"] = offered_parameters(values)
+            binder = ExternalBinder(EXTERNAL, folders.get("workspace"))
+            values["parameters"] = binder.offered_parameters(values)
     return values
 
 

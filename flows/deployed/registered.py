@@ -22,15 +22,14 @@ from typing import Any
 
 import docstring_parser
 
-from quorumlab.flows.assembly.offered_intervention import without_offer
-from quorumlab.flows.assembly.values import read_values
+from quorumlab.flows.assembly.loader import Loader
 from quorumlab.flows.config.compose.merge import initialized
+from quorumlab.flows.config.compose.values import read_values
 from quorumlab.flows.config.files.choices import own_studies, registered_models
 from quorumlab.flows.config.files.project_files import leaves
+from quorumlab.flows.services.registration.shared_work import shared
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_interface.capabilities import Preparation
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
-from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
+from quorumlab.sim_core.model_interface.registry import experiment_config
 from quorumlab.sim_core.model_process.calling.intervention import assignments
 from quorumlab.sim_core.model_process.protocol import APPLY
 from quorumlab.sim_core.runs.planning.plan import Point
@@ -207,7 +206,7 @@ def is_path(value: object) -> bool:
 def registration(overrides: Sequence[str], *, is_study: bool = False) -> Registration:
     """Return the registration of the model selected by the overrides, as in `model=fishery`.
 
-    The model is imported for this purpose, in a separate process. Calls within one `planning_cache`
+    The model is imported for this purpose, in a separate process. Calls within one `sharing_work`
     share that import.
 
     Args:
@@ -218,17 +217,13 @@ def registration(overrides: Sequence[str], *, is_study: bool = False) -> Registr
     Raises:
         ConfigurationError: the model's file or program cannot be used.
     """
-    facts: dict[str, Any] = current_planning_cache().once("facts of registrations", dict)
-    with (
-        initialized(overrides, "config") as (checked, folders),
-        planning_cache(folders.get("workspace"), facts=facts),
-    ):
-        values, _ = read_values("config", checked)
-        choices = values.pop("choices", None) or {}
-        complete = Preparation.of(load_model(values["model"])).complete
-        if is_study:
-            values = without_offer(values, "config", checked, complete)
-        values = complete(values)
+    with initialized(overrides, "config") as (parsed, folders):
+        workspace = folders.get("workspace")
+        loader = shared(f"loader for {workspace}", lambda: Loader("config", workspace))
+        composed = read_values("config", parsed)
+        choices = composed.values.pop("choices", None) or {}
+        values = loader.without_offer(composed, parsed) if is_study else composed.values
+        values = loader.complete(values)
         parameters = values.get("parameters", {})
         if not isinstance(choices, dict) or not all(
             v and isinstance(v, list) for v in choices.values()
@@ -335,13 +330,11 @@ def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
             registration([choice, f"workspace={config.workspace}"])
             for choice in _choosing(program, choices)
         ]
-        with planning_cache(config.workspace):
-            for settings in (
-                candidate for candidate in all_settings if _program(candidate) == program
-            ):
-                objections = [_objection(settings, model) for model in models]
-                if all(objections):
-                    raise ConfigurationError(objections[0])
+        loader = Loader("config", config.workspace)
+        for settings in (each for each in all_settings if _program(each) == program):
+            objections = [_objection(settings, model, loader) for model in models]
+            if all(objections):
+                raise ConfigurationError(objections[0])
 
 
 def _is_same_version(settings: dict[str, Any], registered: dict[str, Any]) -> bool:
@@ -358,7 +351,7 @@ def _is_same_version(settings: dict[str, Any], registered: dict[str, Any]) -> bo
     return bool(settings["code"] == registered["code"]) and not has_other_files
 
 
-def _objection(settings: dict[str, Any], model: Registration) -> str | None:
+def _objection(settings: dict[str, Any], model: Registration, loader: Loader) -> str | None:
     """Return why a form may not give these settings to a model; None if it may."""
     registered = model.config.model_dump(mode="json")
     search = settings["optimise"]
@@ -392,19 +385,19 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
             model.check_key(key, value)
     except ConfigurationError as error:
         return str(error)
-    if not _has_own_binding(settings):
+    if not _has_own_binding(settings, loader):
         return "binding: a form cannot change this. Copy the value from quorumlab run --cfg job"
     return None
 
 
-def _has_own_binding(settings: dict[str, Any]) -> bool:
+def _has_own_binding(settings: dict[str, Any], loader: Loader) -> bool:
     """Return whether the binding in the settings is the one that quorumlab would detect itself.
 
     Also return True if the settings have no binding.
     """
     if not settings.get("binding"):
         return True
-    expected = Preparation.of(load_model(settings["model"])).complete(settings)["binding"]
+    expected = loader.complete(settings)["binding"]
     return all(
         settings["binding"].get(key) == expected[key] for key in expected.keys() - FOR_READERS
     )
@@ -428,7 +421,7 @@ def _choosing(program: tuple[str | None, str | None], choices: Iterable[str]) ->
     for choice in choices:
         try:
             with initialized([choice], "config") as (checked, _):
-                values, _ = read_values("config", checked)
+                values = read_values("config", checked).values
         except ConfigurationError as error:
             # An error in one file must not keep the other files from being checked.
             LOG.warning("%s", error)

@@ -61,12 +61,13 @@ from quorumlab.flows.deployed.study_sweeps import (
 )
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.warm_ups import APPLY_KEY
 from quorumlab.sim_core.runs.points.derived import is_within, part_at
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
-from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY, SECTION, STEP
+from quorumlab.sim_core.user_models.settings.intervention import SECTION, STEP
 
 FLOW = "study-form"
 LENGTH = "simulation.steps"

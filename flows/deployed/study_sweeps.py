@@ -19,12 +19,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from quorumlab.flows.assembly.values import checked_points, in_point
 from quorumlab.flows.config.compose.merge import initialized, provide_plugins, unresolved
 from quorumlab.flows.config.parse.hydra_errors import explained
+from quorumlab.flows.config.parse.named_points import checked_points, in_point
+from quorumlab.flows.config.parse.override import Override, parse
 from quorumlab.flows.config.parse.refusals import refuse_hostile
-from quorumlab.flows.config.parse.spelling import for_hydra, override_value, quoted
-from quorumlab.flows.config.parse.sweeps import expand, key_of, values_of
+from quorumlab.flows.config.parse.spelling import override_value, quoted
+from quorumlab.flows.config.parse.sweeps import expand, values_of
 from quorumlab.sim_core.runs.points.derived import is_within
 
 WHOLE_STUDY = ""
@@ -39,19 +40,18 @@ class Line:
     part: str
     index: int
     """The position among the overrides of its part."""
-    override: str
+    override: Override
     values: Mapping[str, Any]
     """The values that it sets or sweeps, by their spelling."""
 
     @property
     def key(self) -> str:
         """The key that the line sets."""
-        return key_of(self.override)
+        return self.override.slot
 
-    def with_values(self, spellings: Sequence[str]) -> str:
+    def with_values(self, spellings: Sequence[str]) -> Override:
         """Return the line's override with other values."""
-        key, equals, _ = self.override.partition("=")
-        return f"{key}{equals}{','.join(spellings)}"
+        return self.override.with_text(",".join(spellings))
 
 
 def read_lines(overrides: Sequence[str]) -> list[Line]:
@@ -71,21 +71,21 @@ def read_lines(overrides: Sequence[str]) -> list[Line]:
         lines = []
         for part, words in parts.items():
             with in_point(part):
-                for index, word in enumerate(map(for_hydra, words)):
-                    lines.append(Line(part, index, word, values_of(word)))
+                for index, override in enumerate(map(parse, words)):
+                    lines.append(Line(part, index, override, values_of(override)))
         return lines
 
 
 def first_point(lines: Sequence[Line], part: str) -> list[str]:
     """Return the overrides that a part's lines give to its first point, apart from its own design."""
     # All options of a config group stay, so that `expand` drops the keys that the first one lacks.
-    words = [
+    overrides = [
         line.with_values(list(line.values)[:1]) if "." in line.key else line.override
         for line in lines
         if line.part == part and (part == WHOLE_STUDY or not is_within(line.key, ["design"]))
     ]
     with initialized([], "config"):
-        return expand(words)[0]
+        return list(map(str, expand(overrides)[0]))
 
 
 def overrides_for(lines: Sequence[Line], changes: Mapping[Line, Sequence[str]]) -> Iterator[str]:
@@ -100,21 +100,22 @@ def overrides_for(lines: Sequence[Line], changes: Mapping[Line, Sequence[str]]) 
         if line in changes:
             yield _override_for(line, lines, changes)
         elif line.part == WHOLE_STUDY and line.part in changed_parts and "." not in line.key:
-            yield line.override  # a changed key may exist only in this option of a config group
+            yield str(
+                line.override
+            )  # a changed key may exist only in this option of a config group
 
 
 def _override_for(line: Line, lines: Sequence[Line], changes: Mapping[Line, Sequence[str]]) -> str:
-    word = line.with_values(changes[line])
+    override = line.with_values(changes[line])
     if line.part == WHOLE_STUDY:
-        if not line.override.partition("=")[2].startswith("{"):
-            return word
+        if not line.override.text.startswith("{"):
+            return str(override)
         # A second override with a mapping would be merged into the first, and not replace it.
-        key, _, values = word.partition("=")
-        return f"hydra.sweeper.params={{{key}:{quoted(values)}}}"
+        return f"hydra.sweeper.params={{{override.prefixed_key}:{quoted(override.text)}}}"
     if PLAIN_LABEL.fullmatch(line.part):
-        return f"points.{line.part}.{line.index}={quoted(word)}"
+        return f"points.{line.part}.{line.index}={quoted(str(override))}"
     words = [
-        each.with_values(changes[each]) if each in changes else each.override
+        str(each.with_values(changes[each]) if each in changes else each.override)
         for each in lines
         if each.part == line.part
     ]

@@ -21,7 +21,7 @@ from typing import Any
 from quorumlab.flows.config.compose.merge import initialized
 from quorumlab.flows.config.files.project_files import leaves
 from quorumlab.flows.config.parse.given import set_names
-from quorumlab.flows.config.parse.spelling import for_hydra
+from quorumlab.flows.config.parse.override import parse
 from quorumlab.flows.config.parse.sweeps import values_of
 from quorumlab.flows.deployed.registered import CLASSES, OF_VALUES
 from quorumlab.sim_core.runs.points.derived import is_within
@@ -64,7 +64,7 @@ def _plain_values(sweep: Mapping[str, str]) -> dict[str, list[Any]]:
     """Return the values of the keys that reach the model, apart from interpolations."""
     with initialized([], "config"):
         return {
-            key.lstrip("+"): list(values_of(for_hydra(f"{key}={text}")).values())
+            key.lstrip("+"): list(values_of(parse(f"{key}={text}")).values())
             for key, text in sweep.items()
             if is_within(key.lstrip("+"), [*OF_VALUES, CLASSES, LENGTH]) and "${" not in text
         }

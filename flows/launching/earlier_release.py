@@ -27,7 +27,7 @@ from quorumlab.sim_core.ledger.earlier.releases import is_before_0_8
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.binder import binder_of
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.planning.plan import Point
@@ -77,8 +77,7 @@ def _repeats_its_oldest_run(ledger: Ledger, stored: Experiment) -> bool:
         return True
     # Other libraries would stop the experiment in any case, so no run is spent to learn that.
     spec = stored_plan(ledger, stored, [oldest]).runs[-1].spec
-    with planning_cache(None, stored.name):
-        spec.model.check(spec.resolved().config)
+    binder_of(spec.model, experiment=stored.name).check(spec.resolved().config)
     note_early(f"{stored.name} is from an earlier release, so one of its runs is repeated first")
     ((agreement, _, explanation),) = repeat(ledger, stored, [oldest], lambda _: None).runs
     if agreement != Agreement.IDENTICAL:

@@ -2,10 +2,9 @@
 
 The command line, Python, Prefect's forms, schedules and SLURM's jobs all go through the same steps:
 
-1. *Compose* (`flows.assembly.compose`): Hydra merges the settings, and a sweep becomes points.
-2. *Bind* (`Preparation.complete`, within composing): quorumlab takes a snapshot of the project and
-   briefly tests the model. This happens so early because the model's parameters and their defaults
-   are part of the settings.
+1. *Parse* and *compose* (`flows.config`): Hydra merges the files and the overrides.
+2. *Bind* (`flows.assembly`): quorumlab takes a snapshot of the project and briefly tests the model,
+   whose parameters and their defaults are part of the settings. A sweep then becomes points.
 3. *Plan* (`prepare`): the points become runs. The experiment's key is derived from the run keys.
 4. *Name* (`prepare`): the experiment gets its name, and is compared with any stored experiment of
    that name, to decide whether to continue the stored experiment or to start over. The stage
@@ -60,7 +59,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs, keys_in_parts
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.binder import binder_of
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
@@ -166,10 +165,10 @@ def _checked_plan(
     if _has_all_results(named):
         return replace(named, is_complete=True)
     expect_same_variables(named)
-    with planning_cache(config.workspace, named.name):
-        for example in named.plan.examples:
-            load_model(example.model).check(example)
-        expect_own_seeds_ahead(config, named.plan)
+    binder = binder_of(load_model(config.model), config.workspace, named.name)
+    for example in named.plan.examples:
+        binder.check(example)
+    expect_own_seeds_ahead(config, named.plan)
     if config.validation.expectations:
         from quorumlab.tasks.validation.user_expectations import own_expectations
 

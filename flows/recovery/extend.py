@@ -6,11 +6,9 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
-from hydra.core.override_parser.overrides_parser import OverridesParser
-
 from quorumlab.flows.config.parse.hydra_errors import explained
+from quorumlab.flows.config.parse.override import parse
 from quorumlab.flows.config.parse.refusals import refuse_hostile
-from quorumlab.flows.config.parse.spelling import quote_expressions, quote_options
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.model_interface.lengths import OPEN
@@ -44,13 +42,12 @@ def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
                 "and limits. For other settings, use quorumlab run"
             )
     refuse_hostile(overrides)
-    with explained(overrides):
-        parsed = OverridesParser.create().parse_overrides(
-            [quote_expressions(quote_options(argument)) for argument in overrides]
-        )
-    if sweep := next((override for override in parsed if override.is_sweep_override()), None):
-        raise ConfigurationError(f"{shown(sweep.input_line)}: resume takes one value for each key")
-    return {override.key_or_group: override.value() for override in parsed}
+    parsed = list(map(parse, overrides))
+    with explained(parsed):
+        sweeps = [override for override in parsed if override.by_hydra.is_sweep_override()]
+    if sweeps:
+        raise ConfigurationError(f"{shown(str(sweeps[0]))}: resume takes one value for each key")
+    return {override.key: override.value for override in parsed}
 
 
 def extended(

@@ -40,7 +40,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.restoring import give_up, horizons_in_use, restore
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import stored_round
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.binder import binder_of
 from quorumlab.sim_core.runs.files.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.planning.plan import plan_runs
@@ -128,8 +128,7 @@ def _prepare_replay(
         spec = replace(spec, detail=row.detail)
     if may_have_twin_streams(experiment.config):
         spec = replace(spec, config=spec.config.model_copy(update={"seeding": "shared"}))
-    with planning_cache(None, experiment.name):
-        spec.model.check(spec.resolved().config)
+    binder_of(spec.model, experiment=experiment.name).check(spec.resolved().config)
     say_what_is_shared(spec.config, "the replay", console)
     if not row.has_result and can_debug(spec.config):
         debug_command = f"quorumlab replay {row.run_key[:12]} --pdb"

@@ -46,9 +46,9 @@ from quorumlab.flows.services.registration.schedules import (
     describe_differences,
     set_schedules,
 )
+from quorumlab.flows.services.registration.shared_work import sharing_work
 from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.messages import MAX_REASON, shortened
@@ -153,7 +153,7 @@ def register_deployments(built_in: dict[str, Any]) -> None:
     timetables = dict(Deployment(FILE, entry, built_in).read_schedules() for entry in entries)
     if entries:
         _deploy(built_in, entries)
-    with planning_cache(None):  # each form is made once, and all forms share a model's import
+    with sharing_work():
         of_project, faulty = _register_project(entries)
     with get_client(sync_client=True) as client:
         for before in deployments_in(POOL):

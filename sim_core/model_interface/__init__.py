@@ -61,5 +61,5 @@ The other modules hold values that cross the interface: the rows of a step (`ent
 for valid rows (`rules`), facts about a result (`details`), the files that a run has written
 (`outputs`), what a failed run has left (`evidence`), what runs need from a machine (`needs`), their
 `lengths`, their `seeds`, and their `warm_ups`.
-`planning_cache` lets a model remember what it finds out during steps 1 to 4.
+`binder` asks steps 1 and 3 for all points of an experiment, so that a model can share slow work among them.
 """

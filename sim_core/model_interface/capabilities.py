@@ -14,7 +14,7 @@ that model when it is loaded.
 
 Each capability answers one question. Its main caller is in parentheses.
 
-- `Preparation`: what must be added to the settings, or stored, first? (`flows/assembly/values.py`)
+- `Preparation`: what must be added to the settings, or stored, first? (`binder.py`)
 - `Sizing`: how large is a run, and how many replicates advance together? (`runs/worker/batch.py`)
 - `Checkpointing`: is a saved state valid, and must it be signed? (`runs/checkpoints.py`)
 - `Branching`: from which step on do the settings change? (`runs/prefixes.py`)
@@ -73,10 +73,6 @@ class Preparation(Capability):
         Raises:
             ConfigurationError: the settings do not fit this model.
         """
-        return values
-
-    def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Return the stored settings of an earlier release as today's `complete` would make them."""
         return values
 
     def declared_metrics(self, config: Any) -> Mapping[str, Metric] | None:

@@ -15,6 +15,7 @@ models, as it knows `parameters`."""
 # The keys of that section for the step of the change, and for a function that makes the change.
 CHANGE_STEP = "step"
 APPLY = "apply"
+APPLY_KEY = f"{INTERVENTION}.{APPLY}"
 
 WRITTEN_AGAIN = "written-again"
 """The code of the warning that the check of a warm-up has changed a file outside the project."""

@@ -29,15 +29,14 @@ Each worker has a model's process of its own, and so has the driver, for the ste
 
 Before the first run
 --------------------
-`External.complete` does steps 1 to 3 while the settings are composed, because overrides and
-interpolations may name the model's parameters.
+A binder (`binder.py`) takes these steps, and shares what it finds among the points of an experiment.
 
 1. `reuse/frozen.py` makes the version, and `reuse/code_hash.py` decides whether it may share stored runs.
 2. `process/loaded_model.py` makes a private copy and starts the model's process, which imports and describes
    the model. Well-known libraries are imported once for all workers (`process/control/`).
 3. `binding/` chooses the binding, if need be after a trial (`trials/first_steps.py`).
    `parameters/` checks the user's parameters, and adds the model's defaults to the settings.
-4. While the runs are planned, `External.check` refuses a point that cannot work, and
+4. While the runs are planned, the binder's `check` refuses a point that cannot work, and
    `External.identity` says which settings enter the key of a run.
 
 One run

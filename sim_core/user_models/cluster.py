@@ -21,13 +21,13 @@ from typing import Any
 from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.model_process.startup._quorumlab_beyond import ALL
+from quorumlab.sim_core.settings.variables import ENV_SET
 from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.messages import listed, shown
 from quorumlab.sim_core.user_models.process.pool import loaded_model_of, offers_for
 from quorumlab.sim_core.user_models.process.read_variables import changed_variables
 from quorumlab.sim_core.user_models.reuse.frozen import executable_of
 from quorumlab.sim_core.user_models.settings.external import ExternalExperiment, ExternalSettings
-from quorumlab.sim_core.user_models.settings.variables import ENV_SET
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.private_copy.checkout import outdated

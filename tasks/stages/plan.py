@@ -12,8 +12,8 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import first_plan
-from quorumlab.sim_core.model_interface.capabilities import Preparation, Sizing
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.binder import binder_of
+from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.planning.point_maker import expect_whole_runs
@@ -63,11 +63,10 @@ def renewed(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, Sequence[Point]]:
     """Convert the settings that an earlier release has stored into those of a new experiment."""
-    model = Preparation.of(load_model(config.model))
+    binder = binder_of(load_model(config.model), config.workspace)
     stored = config.model_dump(mode="json")
-    with planning_cache(config.workspace):
-        base = model.renewed(stored)
-        point_settings = [model.renewed(stored | point.settings) for point in points]
+    base = binder.renewed(stored)
+    point_settings = [binder.renewed(stored | point.settings) for point in points]
     return config.with_settings(base), [
         point.model_copy(update={"settings": {k: v for k, v in values.items() if v != base.get(k)}})
         for point, values in zip(points, point_settings, strict=True)

@@ -20,7 +20,6 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.extensions import earlier_experiment, go_back, keep_earlier
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.planning.plan import Plan
@@ -53,8 +52,7 @@ def register(session: Session, plan: Plan) -> Plan:
     table_note = ""
     project = Project.of(load_model(config.model))
     if any(map(project.may_have_tables, plan.configs)):
-        with planning_cache(config.workspace):
-            table_note = note_on_tables(config, without_result(ledger, plan))
+        table_note = note_on_tables(config, without_result(ledger, plan))
     use = use_of_name(ledger, plan, config, may_start_over=False)
     if use.goes_back:
         go_back(ledger, plan.name)

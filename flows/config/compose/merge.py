@@ -5,16 +5,14 @@ restores the calling program's Hydra instance. Composition has two steps:
 
 1. `unresolved` merges the files and the overrides. Interpolations such as `${parameters.tills}` are
    still strings, so that other modules can see which values depend on which.
-2. `composed` resolves the interpolations, after checking that they read no environment variable and
+2. `resolved` resolves the interpolations, after checking that they read no environment variable and
    do not grow too large.
 
-Hydra needs about a fifth of a second for one composition, which would add up to minutes for a sweep
-of a thousand points. `unresolved` therefore takes a shortcut. It passes to Hydra only the overrides
-that may change the structure of the configuration, and caches the result. The remaining overrides,
-called *plain*, each set one simple value, and are applied to a copy of the cached result. For
-example, the points of `model=external parameters.tills=1,2,3` share a single composition of
-`model=external`. If the shortcut could give a different result, as when a key is set twice, all
-overrides are passed to Hydra.
+Hydra needs about a fifth of a second for one composition, so it composes once for each choice of files.
+It gets only the overrides that may change the structure of the configuration, and the result is cached.
+The remaining overrides, called *plain*, each set one simple value in a copy of that result. For example,
+the points of `model=external seed_type=int,numpy` share a single composition of `model=external`. If the
+order of the overrides could matter, as when a key is set twice, Hydra gets them all.
 """
 
 from __future__ import annotations
@@ -24,8 +22,8 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
-from functools import lru_cache, partial
+from dataclasses import dataclass, replace
+from functools import cache, lru_cache
 from itertools import accumulate
 from pathlib import Path
 from typing import Any
@@ -33,7 +31,6 @@ from typing import Any
 import hydra
 from hydra.core.config_store import ConfigStore
 from hydra.core.global_hydra import GlobalHydra
-from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.errors import MissingConfigException
 from omegaconf import MISSING, OmegaConf
 from pydantic import BaseModel, ValidationError
@@ -49,15 +46,15 @@ from quorumlab.flows.config.files.project_files import (
 )
 from quorumlab.flows.config.files.search_path import CONF, files_of
 from quorumlab.flows.config.parse.command import check_overrides
-from quorumlab.flows.config.parse.given import Given, set_key, set_names
+from quorumlab.flows.config.parse.given import set_key, set_names
 from quorumlab.flows.config.parse.hydra_errors import explained, owners_of
-from quorumlab.flows.config.parse.names import is_foreign, names_in, with_readable_key
+from quorumlab.flows.config.parse.names import is_foreign, names_in
+from quorumlab.flows.config.parse.override import Kind, Override
 from quorumlab.flows.config.parse.refusals import hydra_advice, not_data
 from quorumlab.flows.config.parse.spelling import quoted
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.lengths import STEPS, tied_parameter
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_interface.registry import MODELS, load_model, model_names
 from quorumlab.sim_core.runs.planning.point_maker import value_at
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
@@ -69,11 +66,9 @@ from quorumlab.sim_core.text.messages import describe_validation, shown
 Values = dict[str, Any]
 PLAIN = re.compile(
     r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+|check_seed|isolation)=[\w.-]+"
-    r"|(program|python)='[^'\\$]*'"
+    r"|[a-z_]+=-?[0-9.]+|(program|python)='[^'\\$]*'"
 )
 """An override that sets one number or word, or the string from `--model` or `--python`."""
-DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
-"""A number that Hydra and Python parse in the same way."""
 INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
 OPEN_SECTION = re.compile(
     r"\+*(parameters|classes|metrics|outcomes|figures|titles|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
@@ -93,10 +88,10 @@ _cached_files: list[object] = []
 @contextmanager
 def initialized(
     overrides: Sequence[str], config_name: str
-) -> Iterator[tuple[list[str], dict[str, Path]]]:
+) -> Iterator[tuple[list[Override], dict[str, Path]]]:
     """Initialise Hydra with `conf/` for the duration of the block.
 
-    Yield the result of `check_overrides`: the checked overrides, and the workspace that they set.
+    Yield the result of `check_overrides`: the parsed overrides, and the workspace that they set.
     Cached compositions are discarded if a file has changed, or if the user has configuration
     folders.
 
@@ -108,15 +103,15 @@ def initialized(
     _now_values.clear()
     if files != _cached_files or folders_of_users():
         owners_of.cache_clear()
+        _options_of.cache_clear()
         _compose.cache_clear()
         _cached_files[:] = [*files, *folders_of_users()]
     callers_hydra = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
     GlobalHydra.instance().clear()
     try:
         with (
-            project_files(checked[0]),
+            project_files(override.key for override in checked[0]),
             hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"),
-            planning_cache(checked[1].get("workspace")),
         ):
             try:
                 yield checked
@@ -137,16 +132,14 @@ class Composition:
     """The user's files that were merged."""
 
 
-def composed(config_name: str, overrides: Sequence[str]) -> Values:
-    """Return the result of `hydra.compose` as plain, resolved values.
+def resolved(composition: Composition) -> Values:
+    """Return the values of a composition with their interpolations resolved.
 
     Raises:
-        HydraException: as `hydra.compose` does.
-        OmegaConfBaseException: as `hydra.compose` does.
+        OmegaConfBaseException: an interpolation cannot be resolved.
         ConfigurationError: a value is missing, reads the environment, or is too large when
             resolved.
     """
-    composition = unresolved(config_name, overrides)
     texts = {key: text for key, text in leaves(composition.values) if isinstance(text, str)}
     for key, text in texts.items():
         if text == MISSING:
@@ -154,7 +147,7 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
         if reason := not_data(f"{key}={text}"):
             raise ConfigurationError(f"{reason}", key=key)
     if not any("${" in text for text in texts.values()):
-        return composition.values
+        return dict(copied(composition.values))
     # `${hydra:KEY}` needs a running Hydra job, so it becomes a plain reference.
     values = _replace_in_strings(composition.values, "${hydra:", "${hydra.")
     # The overrides of a study's points are resolved later, in each point.
@@ -170,10 +163,10 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
         {**values, "hydra": settings | {"job": settings.get("job", {}) | job}}
     )
     OmegaConf.get_cache(config)["now"] = _now_values
-    resolved = _resolve_keys(config, values)
+    results = _resolve_keys(config, values)
     if job:
-        resolved["hydra"] = {"job": _resolve_keys(config.hydra.job, job)}
-    return resolved | {key: composition.values[key] for key in points}
+        results["hydra"] = {"job": _resolve_keys(config.hydra.job, job)}
+    return results | {key: composition.values[key] for key in points}
 
 
 def _ties_steps_to_a_default(texts: Mapping[str, str], values: Values) -> bool:
@@ -214,40 +207,55 @@ def _replace_in_strings(value: Any, old: str, new: str) -> Any:
     return value.replace(old, new) if isinstance(value, str) else value
 
 
-def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
-    """Merge files and overrides with Hydra, and leave the interpolations unresolved.
-
-    A merge takes a fifth of a second. The points of a sweep mostly differ in plain values (single
-    numbers or words), so these values are set on a copy of the cached composition. Keys with
-    characters that Hydra's grammar does not allow are also set on that copy.
+def unresolved(config_name: str, overrides: Sequence[Override]) -> Composition:
+    """Merge files and overrides, and leave the interpolations unresolved.
 
     Raises:
         HydraException: as `hydra.compose` does.
     """
-    given = [word for word in overrides if isinstance(word, Given)]
-    typed = [word for word in overrides if not isinstance(word, Given)]
-    overrides = adding_parameters(_allow_intervention_keys(config_name, typed))
-    foreign = [w for w in overrides if w.startswith("+") and is_foreign(w)]
-    overrides = [word for word in overrides if word not in foreign]
-    structural = tuple(word for word in overrides if not _is_plain(word))
-    keys = [word.partition("=")[0].lstrip("+~") for word in overrides]
-    can_use_shortcut = len(set(keys)) == len(keys) and "{" not in "".join(structural)
-    if can_use_shortcut:
-        composition = _compose(config_name, structural)
-        values = copied(composition.values)
-        can_use_shortcut = "${hydra" not in repr(values) and all(
-            _set_plain_value(values, word) for word in overrides if word not in structural
-        )
-    if not can_use_shortcut:
-        # If an override is invalid, Hydra reports the mistake.
-        composition = _compose(config_name, tuple(overrides))
-        values = copied(composition.values)
-    for word in foreign:
-        set_names(values, names_in(word), _value_of(word))
-    for given_value in given:
-        if not _is_below_interpolation(values, given_value.key):
-            set_key(values, given_value.key, given_value.value if given_value.is_inert else None)
-    return Composition(values, composition.hydra, composition.files)
+    typed = [override for override in overrides if override.kind is not Kind.GIVEN]
+    words = list(zip(_words_for_hydra(config_name, typed), typed, strict=True))
+    composition = _merged(config_name, [pair for pair in words if not _is_set_by_us(pair[0])])
+    values = composition.values
+    for word, override in words:
+        if _is_set_by_us(word):
+            if override.by_hydra.is_sweep_override():
+                raise ConfigurationError(
+                    f"{shown(word.lstrip('+'))}: add -m to sweep over these values"
+                )
+            set_names(values, names_in(word), override.value)
+    for override in overrides:
+        if override.kind is Kind.GIVEN and not _is_below_interpolation(values, override.key):
+            set_key(values, override.key, override.value if override.is_inert else None)
+    return composition
+
+
+def in_order_of_effect(overrides: Sequence[Override]) -> list[Override]:
+    """Return overrides in the order in which `unresolved` applies their values. The last one wins."""
+    return sorted(overrides, key=lambda each: (each.kind is Kind.GIVEN, is_foreign(str(each))))
+
+
+def _is_set_by_us(word: str) -> bool:
+    """Return whether an override adds a key with characters that Hydra's grammar does not allow."""
+    return word.startswith("+") and is_foreign(word)
+
+
+def _merged(config_name: str, overrides: Sequence[tuple[str, Override]]) -> Composition:
+    """Return a new composition, given each override with its spelling for Hydra."""
+    structural = tuple(word for word, override in overrides if not _is_plain(word, override.key))
+    has_distinct_keys = len({override.key for _, override in overrides}) == len(overrides)
+    if has_distinct_keys and "{" not in "".join(structural):
+        cached = _compose(config_name, structural)
+        values = copied(cached.values)
+        if "${hydra" not in repr(values) and all(
+            _set_plain_value(values, override, may_add=word.startswith("++"))
+            for word, override in overrides
+            if word not in structural
+        ):
+            return replace(cached, values=values)
+    # If an override is invalid, Hydra reports the mistake.
+    cached = _compose(config_name, tuple(word for word, _ in overrides))
+    return replace(cached, values=copied(cached.values))
 
 
 def _is_below_interpolation(values: Values, key: str) -> bool:
@@ -257,71 +265,43 @@ def _is_below_interpolation(values: Values, key: str) -> bool:
     return any(isinstance(part, str) and "${" in part for part in parts)
 
 
-def _is_plain(override: str) -> bool:
+def _is_plain(word: str, key: str) -> bool:
     """Return whether an override is plain, meaning that it sets a single value.
 
     An override that chooses a file from one of the user's config groups is not plain.
     """
-    if not PLAIN.fullmatch(override):
-        return False
-    key = override.partition("=")[0]
-    return "." in key or not current_planning_cache().once(f"choices {key}", partial(files_of, key))
+    return bool(PLAIN.fullmatch(word)) and ("." in key or not _options_of(key))
 
 
-def _allow_intervention_keys(config_name: str, overrides: Sequence[str]) -> list[str]:
-    """If the model is a user's model, allow any key under `intervention.`.
+@cache
+def _options_of(group: str) -> frozenset[str]:
+    return frozenset(files_of(group))
 
-    For other models, Hydra checks these keys.
+
+def _words_for_hydra(config_name: str, overrides: Sequence[Override]) -> list[str]:
+    """Spell overrides for Hydra, with `++` before the keys that it cannot know.
+
+    A user's model takes any key under `intervention.`. For other models, Hydra checks these keys.
     """
-    others = [word for word in overrides if not INTERVENTION.match(word)]
-    if (
-        len(others) == len(overrides)
-        or unresolved(config_name, others).values.get("model") != "external"
-    ):
-        return list(overrides)
-    return [f"++{word.lstrip('+')}" if INTERVENTION.match(word) else word for word in overrides]
-
-
-def adding_parameters(overrides: Sequence[str]) -> list[str]:
-    """Prefix an override with `++` if Hydra does not know its key, as for parameters and metrics.
-
-    >>> adding_parameters(["parameters.wolves=10", "model=external"])
-    ['++parameters.wolves=10', 'model=external']
-    >>> adding_parameters(["experiment.title=a", "experiment={seed: 1, title: a}", "experiment.seed=1"])
-    ['++experiment.title=a', '++experiment={seed: 1, title: a}', 'experiment.seed=1']
-    """
+    others = [override for override in overrides if not INTERVENTION.match(str(override))]
+    sections = [OPEN_SECTION, NOT_IN_CONF]
+    has_intervention = len(others) < len(overrides)
+    if has_intervention and unresolved(config_name, others).values.get("model") == "external":
+        sections.append(INTERVENTION)
     return [
-        f"++{word.lstrip('+')}" if OPEN_SECTION.match(word) or NOT_IN_CONF.match(word) else word
-        for word in overrides
+        f"++{word.lstrip('+')}" if any(section.match(word) for section in sections) else word
+        for word in map(str, overrides)
     ]
 
 
-def _set_plain_value(values: Values, override: str) -> bool:
+def _set_plain_value(values: Values, override: Override, *, may_add: bool) -> bool:
     """Set a plain value; return whether that was possible."""
-    section, _, name = override.lstrip("+").partition("=")[0].rpartition(".")
+    section, _, name = override.key.rpartition(".")
     parent = value_at(values, section) if section else values
-    is_new = override.startswith("++")
-    if not isinstance(parent, dict) or isinstance(parent.get(name, None if is_new else {}), dict):
+    if not isinstance(parent, dict) or isinstance(parent.get(name, None if may_add else {}), dict):
         return False
-    parent[name] = _plain_value_of(override)
+    parent[name] = override.value
     return True
-
-
-@lru_cache(maxsize=256)
-def _plain_value_of(override: str) -> Any:
-    """Parse a plain value. Cached, since Hydra's parser is slow and points share most overrides."""
-    if number := DECIMAL.fullmatch(override.partition("=")[2]):
-        return float(number[0]) if number[2] else int(number[0])
-    return _value_of(override)
-
-
-def _value_of(override: str) -> Any:
-    parsed = OverridesParser.create().parse_override(with_readable_key(override))
-    if parsed.is_sweep_override():
-        raise ConfigurationError(
-            f"{shown(override.lstrip('+'))}: add -m to sweep over these values"
-        )
-    return parsed.value()
 
 
 @lru_cache(maxsize=256)
@@ -336,7 +316,7 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
             model_names() if group == "model" else offers(group) if group in ENTRY_POINTS else ()
         ):
             raise
-        provide_plugins([f"{group}={name}"])  # a file has chosen this plug-in
+        provide_plugins([Override(group, name)])  # a file has chosen this plug-in
         return _compose(config_name, overrides)
     values: Any = OmegaConf.to_container(config)
     settings = values.pop("hydra")
@@ -349,19 +329,18 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
     return Composition({str(key): value for key, value in values.items()}, settings, files)
 
 
-def provide_plugins(overrides: Iterable[str]) -> None:
+def provide_plugins(overrides: Iterable[Override]) -> None:
     """Register the plug-ins that the overrides choose with Hydra, using their schemas' defaults.
 
     Raises:
         ConfigurationError: a chosen plug-in cannot be used.
     """
     for override in overrides:
-        key, _, value = override.lstrip("+~").partition("=")
-        group = key.partition("@")[0]
+        group = override.key.partition("@")[0]
         if group != "model" and group not in ENTRY_POINTS:
             continue
-        for name in (part.strip(" '\"") for part in value.split(",")):
-            if name in current_planning_cache().once(f"choices {group}", partial(files_of, group)):
+        for name in (part.strip(" '\"") for part in override.text.split(",")):
+            if name in _options_of(group):
                 continue
             if group == "model":
                 settings = defaults_of(load_model(name).experiment.settings)
@@ -383,12 +362,17 @@ def _store(group: str, name: str, node: Values, package: str | None = None) -> N
     store(group=group, name=name, node=node, package=package, provider="plug-in")
 
 
-def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
+def _is_option(argument: Override) -> bool:
+    """Return whether an argument is an option of Hydra's command line, or the value of one."""
+    return argument.key.startswith("-") or not (argument.has_value or argument.kind is Kind.DELETE)
+
+
+def hand_to_hydra(arguments: Sequence[str], config_name: str) -> None:
     """Let Hydra's command line handle --cfg, --info and shell completion."""
-    others, workspace = check_overrides(overrides, config_name)
-    others += [f"++{key}={quoted(str(path))}" for key, path in workspace.items()]
+    others, workspace = check_overrides(arguments, config_name)
+    others += [Override(key, quoted(str(path)), Kind.ADD_OR_SET) for key, path in workspace.items()]
     # Hydra's parser needs all KEY=VALUE words together, and not right after --info.
-    overrides = sorted(others, key=lambda word: word.startswith("-") or not set(word) & set("=~"))
+    overrides = sorted(others, key=_is_option)
     for group in ENTRY_POINTS:
         for kind in offers(group):  # listed without importing the plug-in
             if kind not in files_of(group):
@@ -396,7 +380,7 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
     for name in set(model_names()) - set(MODELS):
         _store("model", name, {"model": name}, package="_global_")
     provide_plugins(overrides)
-    sys.argv = ["quorumlab", *adding_parameters(_allow_intervention_keys(config_name, overrides))]
+    sys.argv = ["quorumlab", *_words_for_hydra(config_name, overrides)]
 
     @hydra.main(version_base=None, config_path=str(CONF), config_name=config_name)
     def show(config: object) -> None:

@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.flows.config.compose.merge import initialized
-from quorumlab.flows.config.parse.sweeps import expand, key_of
+from quorumlab.flows.config.parse.override import Override, key_of, parse
+from quorumlab.flows.config.parse.sweeps import expand
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.machine import shell
 
@@ -28,7 +29,7 @@ def overrides_by_study(overrides: Sequence[str], config_name: str) -> dict[str, 
     if not typed:
         return {}
     with initialized(overrides, config_name):
-        choices = _choices(expand(typed))
+        choices = _choices(expand(list(map(parse, typed))))
     if len(choices) == 1:
         return {}
     return {
@@ -37,7 +38,7 @@ def overrides_by_study(overrides: Sequence[str], config_name: str) -> dict[str, 
     }
 
 
-def expect_one_study(sweeps: Sequence[Sequence[str]]) -> None:
+def expect_one_study(sweeps: Sequence[Sequence[Override]]) -> None:
     """Check that all combinations of a sweep belong to one study.
 
     Raises:
@@ -52,7 +53,6 @@ def expect_one_study(sweeps: Sequence[Sequence[str]]) -> None:
         )
 
 
-def _choices(sweeps: Sequence[Sequence[str]]) -> dict[str, str]:
+def _choices(sweeps: Sequence[Sequence[Override]]) -> dict[str, str]:
     """Return the override that chooses each study, by the study's name."""
-    words = (word for sweep in sweeps for word in sweep if key_of(word) == KEY)
-    return {word.partition("=")[2]: word for word in words}
+    return {each.text: str(each) for sweep in sweeps for each in sweep if each.slot == KEY}

@@ -13,7 +13,7 @@ from hydra.errors import ConfigCompositionException
 from quorumlab.flows.config.compose.derived_values import texts_in
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.points.derived import following, overlap
-from quorumlab.sim_core.user_models.settings.variables import (
+from quorumlab.sim_core.settings.variables import (
     ENV_COPY,
     ENV_SET,
     not_set,

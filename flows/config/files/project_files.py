@@ -211,13 +211,12 @@ def unreadable(file: Path, error: Exception) -> ConfigurationError:
 
 
 @contextmanager
-def project_files(overrides: Iterable[str] = ()) -> Iterator[None]:
+def project_files(overridden: Iterable[str] = ()) -> Iterator[None]:
     """Make the user's folders readable to any Hydra instance that is initialised in the block.
 
     Raises:
         ConfigurationError: the block raised this error. Its message is prefixed with the names of
-            the files that set the offending keys. Keys that `overrides` set are not traced to a
-            file.
+            the files that set the offending keys. The `overridden` keys are not traced to a file.
     """
     for plugin in (ProjectSource, ProjectSearchPath):
         Plugins.instance().register(plugin)
@@ -225,7 +224,7 @@ def project_files(overrides: Iterable[str] = ()) -> Iterator[None]:
     try:
         yield
     except ConfigurationError as error:
-        typed = {word.lstrip("+~").partition("=")[0] for word in overrides} - set(groups())
+        typed = set(overridden) - set(groups())
         names = [file.name for file in files_read() if _is_about(error, file, typed)]
         if names:
             error.args = (f"{', '.join(names)}: {error}",)

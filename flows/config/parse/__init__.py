@@ -1,1 +1,1 @@
-"""Stage 1: check and parse the overrides that users type."""
+"""Stage 1: check the overrides that users type, and turn each into an `Override` (`override.py`)."""

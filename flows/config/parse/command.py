@@ -10,11 +10,9 @@ from typing import Any
 
 from quorumlab.flows.config.files.choices import CONFIG_NAME, choices_of
 from quorumlab.flows.config.files.programs import interpreter, program_settings
+from quorumlab.flows.config.parse.override import Override, parse
 from quorumlab.flows.config.parse.refusals import CONTROL, MAX_CHARACTERS, refuse_hostile
 from quorumlab.flows.config.parse.spelling import (
-    for_hydra,
-    quote_expressions,
-    quote_options,
     quote_title,
     quoted,
 )
@@ -23,29 +21,29 @@ from quorumlab.sim_core.text.messages import shown
 
 INTERPOLATION = re.compile(r"\$\\*\{")
 """Matches `${`, even with backslashes after the `$`, because Hydra removes those backslashes."""
-NUMERIC_NAME = re.compile(r"(\+*(?:experiment\.name|comparison\.baseline)=)(\d[\w.-]*)")
 WORKSPACE = re.compile(r"\+*workspace=(['\"]?)(.*)\1", re.DOTALL)
 
 
 def check_overrides(
     overrides: Iterable[Any], config_name: str = "config"
-) -> tuple[list[str], dict[str, Path]]:
-    """Check overrides, and separate the workspace from the other overrides.
+) -> tuple[list[Override], dict[str, Path]]:
+    """Check and parse overrides, and separate the workspace from the other overrides.
 
     The workspace bypasses Hydra, because paths may contain characters that have a meaning in
     Hydra's grammar. If no override sets the workspace, the environment variable QUORUMLAB_WORKSPACE
     is used.
 
     Returns:
-        The checked overrides without the workspace, and a dictionary that has the key `workspace`
+        The overrides without the workspace, and a dictionary that has the key `workspace`
             if a workspace was set.
 
     Raises:
         ConfigurationError: the workspace is not a valid path, `refuse_hostile` refuses an override,
             or `config_name` is not a file in `conf/`.
 
-    >>> check_overrides(["workspace=R&D (new), it's", "simulation.nodes=5"])
-    (['simulation.nodes=5'], {'workspace': PosixPath("R&D (new), it's")})
+    >>> (override,), workspace = check_overrides(["workspace=R&D (new), it's", "simulation.nodes=5"])
+    >>> override.key, workspace
+    ('simulation.nodes', {'workspace': PosixPath("R&D (new), it's")})
     """
     if len(config_name) > MAX_CHARACTERS or not CONFIG_NAME.fullmatch(config_name):
         raise ConfigurationError(
@@ -67,7 +65,7 @@ def check_overrides(
     ]:  # last wins
         match = WORKSPACE.fullmatch(str(override))
         if match is None:
-            others.append(quote_title(override) if isinstance(override, str) else override)
+            others.append(override)
             continue
         path = match[2]
         if "${" in path:  # Hydra resolves it
@@ -78,12 +76,9 @@ def check_overrides(
             reason = "expected a path without control characters and variables"
             raise ConfigurationError(f"{shown(override)}: {reason}")
         field["workspace"] = Path(path)
-    refuse_hostile(others)
-    others = [
-        f"{name[1]}'{name[2]}'" if (name := NUMERIC_NAME.fullmatch(word)) else word
-        for word in others
-    ]
-    return [quote_expressions(for_hydra(quote_options(override))) for override in others], field
+    # A title may look like an interpolation, so it is checked as Hydra will get it.
+    refuse_hostile(quote_title(word) if isinstance(word, str) else word for word in others)
+    return list(map(parse, others)), field
 
 
 def choose_model(model: str | None, python: Path | None = None) -> list[str]:

@@ -1,48 +1,17 @@
-"""Values passed from Python. They act like overrides, but Hydra never parses them."""
+"""Rows of values that are passed from Python, and how such a value is set without Hydra."""
 
 from __future__ import annotations
 
 import itertools
-import json
 from collections.abc import Iterable, Sequence
-from typing import Any, Self
+from typing import Any
 
 from quorumlab.flows.config.parse.names import as_typed_key
-from quorumlab.flows.config.parse.refusals import not_data
+from quorumlab.flows.config.parse.override import Override
 from quorumlab.flows.config.parse.spelling import override_value
-from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.schema import copied
 
-
-class Given(str):
-    """A key with its value from Python.
-
-    This is a subclass of `str`. Its text is the equivalent `KEY=VALUE` override, which is used for
-    labels and for the recorded command.
-    """
-
-    __slots__ = ("key", "value")
-    key: str
-    value: Any
-
-    def __new__(cls, key: str, value: Any) -> Self:
-        """Create the override. `value` must be serialisable as JSON."""
-        try:
-            text = override_value(value)
-        except ConfigurationError:  # Hydra's grammar cannot express a key in the value
-            text = json.dumps(value)
-        self = super().__new__(cls, f"{key}={text}")
-        self.key = key
-        self.value = value
-        return self
-
-    @property
-    def is_inert(self) -> bool:
-        """Whether it is safe to insert the value before interpolations are resolved."""
-        return not ("${" in self or "???" in self or not_data(self))
-
-
-Rows = Sequence[Sequence[Given]]
+Rows = Sequence[Sequence[Override]]
 """The values of each point."""
 Parts = Sequence[tuple[str, ...]]
 """For each row, the names of the study's parts that contain the row.
@@ -87,19 +56,20 @@ def as_typed(rows: Rows, parts: Parts = ()) -> list[str]:
         return [f"+points.{name}={override_value(words)}" for name, words in swept.items()]
     columns = _columns(rows)
     grid = itertools.islice(itertools.product(*columns.values()), len(rows) + 1)
-    if list(grid) == list(map(tuple, rows)):
-        return [_format_override(key, words) for key, words in columns.items()]
-    points = ([_format_override(word.key, [word]) for word in row] for row in rows)
+    is_full = all([word.key for word in row] == list(columns) for row in rows)
+    if is_full and list(grid) == [tuple(word.text for word in row) for row in rows]:
+        return [_format_override(key, texts) for key, texts in columns.items()]
+    points = ([_format_override(word.key, [word.text]) for word in row] for row in rows)
     return [f"+points.p{n}={override_value(point)}" for n, point in enumerate(points, 1)]
 
 
 def _columns(rows: Rows) -> dict[str, dict[str, None]]:
-    """Return the distinct overrides of each key."""
+    """Return the spellings of the distinct values of each key."""
     columns: dict[str, dict[str, None]] = {}
     for word in itertools.chain(*rows):
-        columns.setdefault(word.key, {})[str(word)] = None
+        columns.setdefault(word.key, {})[word.text] = None
     return columns
 
 
-def _format_override(key: str, words: Iterable[str]) -> str:
-    return f"{as_typed_key(key)}={','.join(word[len(key) + 1 :] for word in words)}"
+def _format_override(key: str, texts: Iterable[str]) -> str:
+    return f"{as_typed_key(key)}={','.join(texts)}"

@@ -17,7 +17,7 @@ from yaml import YAMLError  # type: ignore[import-untyped]
 from quorumlab.flows.config.files.choices import how_to_choose, registered_models
 from quorumlab.flows.config.files.project_files import files_read, leaves
 from quorumlab.flows.config.files.search_path import files_of
-from quorumlab.flows.config.parse.given import Given
+from quorumlab.flows.config.parse.override import Kind, Override
 from quorumlab.flows.config.parse.refusals import hydra_advice
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import experiment_config
@@ -34,7 +34,7 @@ NOT_UNDERSTOOD = re.compile(
 
 
 @contextmanager
-def explained(overrides: Sequence[str]) -> Iterator[None]:
+def explained(overrides: Sequence[Override]) -> Iterator[None]:
     """Convert a Hydra or OmegaConf error in the block to an error that names the override.
 
     Raises:
@@ -52,13 +52,13 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
         ) from error
     except (ArithmeticError, LookupError, OSError, RecursionError, TypeError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
-        given = ", ".join(shown(override) for override in overrides[:5])
+        given = ", ".join(shown(str(override)) for override in overrides[:5])
         raise ConfigurationError(
             f"cannot be understood: {given}: {shortened(reason, MAX_MESSAGE)}"
         ) from error
 
 
-def _refuse_unreadable(overrides: Sequence[str], error: Exception) -> None:
+def _refuse_unreadable(overrides: Sequence[Override], error: Exception) -> None:
     """Raise an error if Hydra's grammar rejects any of the overrides."""
     from quorumlab.flows.config.parse.corrections import (
         UnreadableValue,
@@ -66,21 +66,21 @@ def _refuse_unreadable(overrides: Sequence[str], error: Exception) -> None:
         is_readable,
     )
 
-    typed = [word.lstrip("+") for word in overrides if not isinstance(word, Given)]
-    unreadable = [word for word in typed if not is_readable(word.partition("=")[2])]
-    for word in unreadable:
-        if has_open_bracket(word.partition("=")[2]):
+    typed = [override for override in overrides if override.kind is not Kind.GIVEN]
+    unreadable = {str(each).lstrip("+"): each.text for each in typed if not is_readable(each.text)}
+    for word, text in unreadable.items():
+        if has_open_bracket(text):
             raise ConfigurationError(
                 f"cannot be understood: {shown(word)}: a bracket is not closed. Close it. If the "
                 "shell has split the value at a space, put all of KEY=VALUE in single quotes"
             ) from error
     if unreadable:
-        raise UnreadableValue(unreadable) from error
+        raise UnreadableValue(list(unreadable)) from error
 
 
-def _hint_for_user_model(overrides: Sequence[str], key: str = "") -> str:
+def _hint_for_user_model(overrides: Sequence[Override], key: str = "") -> str:
     """Return a hint for a command that runs a user's model, or was probably meant to run one."""
-    is_typed = any(word.startswith("program=") for word in overrides)
+    is_typed = any(override.prefixed_key == "program" for override in overrides)
     if not key or not (is_typed or registered_models()):
         return ""
     if not is_typed and not any("program" in file.values for file in files_read()):

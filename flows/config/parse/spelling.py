@@ -6,7 +6,6 @@ import json
 import re
 
 from quorumlab.flows.config.files.title_strings import SETTING
-from quorumlab.flows.config.parse.names import without_quoted_names
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.points.formulas import (
     START,
@@ -17,15 +16,16 @@ from quorumlab.sim_core.runs.points.formulas import (
 from quorumlab.sim_core.text.messages import shown
 
 SBATCH_KEYS = ("executor.sbatch", "executor.array_sbatch")
-BARE_PATHS = re.compile(
-    r"(\+*(?:[\w.]*path|uncertainty\.table|calibrate\.data)=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)"
-)
-"""Matches an override that sets a path without Hydra's quotes, lists, functions or escapes."""
-KEYS = re.compile(
-    r"\+*(comparison(\.metrics|\.cost|\.tradeoff(\.\w+)?)?|optimise(\.metric|\.constraints)?"
+NAME_KEYS = ("experiment.name", "comparison.baseline")
+LIKE_A_NUMBER = re.compile(r"\d[\w.-]*")
+PATH_KEYS = re.compile(r"[\w.]*path|uncertainty\.table|calibrate\.data")
+BARE_PATHS = re.compile(r"(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])[^\\]+")
+"""Matches paths without Hydra's quotes, lists, functions or escapes."""
+METRIC_KEYS = re.compile(
+    r"(comparison(\.metrics|\.cost|\.tradeoff(\.\w+)?)?|optimise(\.metric|\.constraints)?"
     r"|figures(\.[^.]+(\.[xy])?)?|calibrate\.columns|experiment(\.until(\.metrics|\.best)?)?)"
 )
-OUTCOME = re.compile(r"\+*outcomes\..+")
+OUTCOME = re.compile(r"outcomes\..+")
 HYDRAS_OWN = "bool|choice|extend_list|float|int|json_str|range|shuffle|sort|str"
 QUOTED = r"'(?:\\.|[^'\\])*'" + r'|"(?:\\.|[^"\\])*"'
 PLAIN = r"""[^()'"\\]"""
@@ -39,20 +39,31 @@ EXPRESSION = re.compile(
 )
 
 
-def quote_expressions(override: str) -> str:
-    r"""Quote the expressions in an override of a setting that names metrics.
+def for_hydra(key: str, text: str) -> str:
+    r"""Return a typed value with the quotes that Hydra needs. The key decides what users may leave out.
 
-    >>> print(quote_expressions("comparison.metrics=[mean(ill[2:]):lower, 'max(ill)', length]"))
-    comparison.metrics=['mean(ill[2:]):lower', 'max(ill)', length]
-    >>> print(quote_expressions("comparison.cost={max(ill): 2}"))
-    comparison.cost={max\(ill\): 2}
-    >>> print(quote_expressions("outcomes.worst=max(ill[5:], dead) / 2"))
-    outcomes.worst='max(ill[5:], dead) / 2'
+    >>> print(for_hydra("executor.sbatch", "--nodelist=a,b -c 4"))
+    '--nodelist=a,b -c 4'
+    >>> print(for_hydra("traffic.path", "year=2019/a.csv,b.csv"))
+    'year=2019/a.csv',b.csv
+    >>> print(for_hydra("comparison.metrics", "[mean(ill[2:]):lower, 'max(ill)', length]"))
+    ['mean(ill[2:]):lower', 'max(ill)', length]
+    >>> print(for_hydra("comparison.cost", "{max(ill): 2}"))
+    {max\(ill\): 2}
+    >>> print(for_hydra("outcomes.worst", "max(ill[5:], dead) / 2"))
+    'max(ill[5:], dead) / 2'
     """
-    key, equals, value = override.partition("=")
-    if OUTCOME.fullmatch(key) and re.search(r"[][()<>=!^`]", value) and "'" not in value:
-        return override if value.startswith('"') else f"{key}='{value}'"
-    return key + equals + EXPRESSION.sub(_quoted, value) if KEYS.fullmatch(key) else override
+    if key in SBATCH_KEYS and text.lstrip().startswith("-"):
+        return quoted(text)
+    if key in NAME_KEYS and LIKE_A_NUMBER.fullmatch(text):
+        return quoted(text)
+    text = _with_quoted_calculations(text)
+    if PATH_KEYS.fullmatch(key) and BARE_PATHS.fullmatch(text):
+        paths = map(str.strip, text.split(","))  # commas still separate the values of a sweep
+        text = ",".join(quoted(p) if re.search(r"(?a)[^\w./+-]", p) else p for p in paths)
+    if OUTCOME.fullmatch(key) and re.search(r"[][()<>=!^`]", text) and "'" not in text:
+        return text if text.startswith('"') else f"'{text}'"
+    return EXPRESSION.sub(_quoted, text) if METRIC_KEYS.fullmatch(key) else text
 
 
 def _quoted(match: re.Match[str]) -> str:
@@ -61,26 +72,17 @@ def _quoted(match: re.Match[str]) -> str:
     return f"'{match[0]}'" if match["value"] else match[0]
 
 
-def for_hydra(override: str) -> str:
-    """Rewrite the quotes in an override so that Hydra can parse it.
-
-    The override may come from a command, a point or a sweep.
-    """
-    return quote_paths(quote_formulas(without_quoted_names(override)))
-
-
-def quote_formulas(override: str) -> str:
+def _with_quoted_calculations(value: str) -> str:
     """Let users type a formula without the quotes that Hydra and OmegaConf each need.
 
     The outer quotes are double quotes, because OmegaConf also parses the override and does not
     support escaped quotes.
 
-    >>> print(quote_formulas("parameters.b=${calc:sqrt(${parameters.a})},1"))
-    parameters.b="${calc:'sqrt(${parameters.a})'}",1
+    >>> print(_with_quoted_calculations("${calc:sqrt(${parameters.a})},1"))
+    "${calc:'sqrt(${parameters.a})'}",1
     """
-    key, equals, value = override.partition("=")
     if not START.search(value) or "\\" in value:
-        return override
+        return value
     hidden = iter(interpolations(value))
     masked = with_interpolations(value, lambda _: "\0")
 
@@ -91,7 +93,7 @@ def quote_formulas(override: str) -> str:
     # If an item of a sweep, a list or a dictionary contains a formula, the whole item is quoted,
     # including any text around the formula.
     items = r"""'[^'"]*'|"[^'"]*"|[\w./-]*(?:\0[\w./-]*)+"""
-    return key + equals + re.sub(items, lambda x: with_quotes(x) if "\0" in x[0] else x[0], masked)
+    return re.sub(items, lambda x: with_quotes(x) if "\0" in x[0] else x[0], masked)
 
 
 def quote_title(override: str) -> str:
@@ -106,29 +108,6 @@ def quote_title(override: str) -> str:
     key, value = found.groups()
     is_quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "'\""
     return f"{key}=" + re.sub(r"(?<!\\)\$\{", r"\\${", value if is_quoted else quoted(value))
-
-
-def quote_options(override: str) -> str:
-    """Quote `sbatch` options, so that users can write them as they would for `sbatch` itself.
-
-    >>> print(quote_options("executor.sbatch=--nodelist=a,b -c 4"))
-    executor.sbatch='--nodelist=a,b -c 4'
-    """
-    key, _, value = override.partition("=")
-    is_bare = key.lstrip("+") in SBATCH_KEYS and value.lstrip().startswith("-")
-    return f"{key}={quoted(value)}" if is_bare else override
-
-
-def quote_paths(override: str) -> str:
-    """Quote the paths that Hydra would misread. Commas still separate the values of a sweep.
-
-    >>> print(quote_paths("traffic.path=year=2019/a.csv,b.csv"))
-    traffic.path='year=2019/a.csv',b.csv
-    """
-    if (match := BARE_PATHS.fullmatch(override)) is None:
-        return override
-    paths = map(str.strip, match[2].split(","))
-    return match[1] + ",".join(quoted(p) if re.search(r"(?a)[^\w./+-]", p) else p for p in paths)
 
 
 def quoted(text: str) -> str:

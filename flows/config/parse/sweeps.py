@@ -11,16 +11,16 @@ import itertools
 import math
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from decimal import Decimal
 from typing import Any
 
 from hydra.core.global_hydra import GlobalHydra
-from hydra.core.override_parser.overrides_parser import OverridesParser
-from hydra.core.override_parser.types import Override, RangeSweep
+from hydra.core.override_parser.types import RangeSweep
 
 from quorumlab.flows.config.files.search_path import files_of
 from quorumlab.flows.config.parse.hydra_errors import explained, owners_of
-from quorumlab.flows.config.parse.names import with_readable_key
+from quorumlab.flows.config.parse.override import Override
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import listed, shortened
 
@@ -32,7 +32,7 @@ It equals the default of `limits.max_runs`, which limits the size of designs.
 MAX_SEEDS_SHOWN = 100
 
 
-def expand(overrides: Sequence[str]) -> list[list[str]]:
+def expand(overrides: Sequence[Override]) -> list[list[Override]]:
     """Return one list of overrides per combination of a sweep.
 
     With `adversary=none,poisoner
@@ -44,33 +44,32 @@ def expand(overrides: Sequence[str]) -> list[list[str]]:
             many combinations.
     """
     with explained(overrides):
-        alternatives: dict[str, list[str]] = {}
-        for word in overrides:
-            key, _, value = word.partition("=")
-            is_mapping = value.startswith("{")  # these are merged
-            alternatives[word if is_mapping else key_of(key)] = _alternatives(word)
+        alternatives: dict[str, list[Override]] = {}
+        for override in overrides:
+            is_mapping = override.text.startswith("{")  # these are merged
+            alternatives[str(override) if is_mapping else override.slot] = _alternatives(override)
     _refuse_swept_seeds(alternatives)
     parts = list(alternatives.values())
     _check_size(alternatives)
-    for words in parts:
-        _refuse_repeated_values(words)
-    choices = [word for words in parts if len(words) > 1 for word in words if is_choice(word)]
-    sweeps = []
-    for combination in itertools.product(*parts):
-        other_choices = [word for word in choices if word not in combination]
-        sweeps.append(
-            [
-                word
-                for word in combination
-                if not _belongs_to_other_choice(word, other_choices, combination)
-            ]
-        )
-    return [list(sweep) for sweep in dict.fromkeys(map(tuple, sweeps))]
+    for part in parts:
+        _refuse_repeated_values(part)
+    combinations = itertools.product(*parts)
+    choices = {str(each) for part in parts if len(part) > 1 for each in part if is_choice(each)}
+    if choices:
+        fitting = (_without_keys_of_other_choices(each, choices) for each in combinations)
+        return list(map(list, dict.fromkeys(fitting)))
+    return list(map(list, combinations))
 
 
-def _refuse_swept_seeds(alternatives: Mapping[str, Sequence[str]]) -> None:
+def shared_by(combinations: Sequence[Sequence[Override]]) -> list[Override]:
+    """Return the overrides that all combinations have, in their order."""
+    shared = set(combinations[0]).intersection(*combinations)
+    return [override for override in combinations[0] if override in shared]
+
+
+def _refuse_swept_seeds(alternatives: Mapping[str, Sequence[Override]]) -> None:
     for key in ("experiment.seed", "experiment.seeds"):
-        seeds = [word.partition("=")[2].strip("[]") for word in alternatives.get(key, ())]
+        seeds = [each.text.strip("[]") for each in alternatives.get(key, ())]
         if len(seeds) > 1:
             shown = seeds if len(seeds) <= MAX_SEEDS_SHOWN else [*seeds[:3], "..."]
             raise ConfigurationError(
@@ -81,21 +80,20 @@ def _refuse_swept_seeds(alternatives: Mapping[str, Sequence[str]]) -> None:
             )
 
 
-def _refuse_repeated_values(words: Sequence[str]) -> None:
+def _refuse_repeated_values(overrides: Sequence[Override]) -> None:
     """Hydra would run such a value again. Here, it would be the same point with the same seeds."""
-    counts = Counter(word.partition("=")[2] for word in words)
+    counts = Counter(override.text for override in overrides)
     ((value, n),) = counts.most_common(1)
     if n > 1:
-        key = words[0].partition("=")[0]
-        once = shortened(f"{key}={','.join(counts)}")
+        once = shortened(str(overrides[0].with_text(",".join(counts))))
         raise ConfigurationError(
             f"the sweep has {shortened(value)} {n} times. Write each value once, as in {once}. "
             f"To repeat the runs with other seeds, set experiment.replicates={n}",
-            key=key_of(key),
+            key=overrides[0].slot,
         )
 
 
-def _check_size(alternatives: Mapping[str, Sequence[str]]) -> None:
+def _check_size(alternatives: Mapping[str, Sequence[Override]]) -> None:
     if empty := [key for key, words in alternatives.items() if not words]:
         raise ConfigurationError(
             f"{shortened(empty[0])}: the sweep has no values. Check its bounds or its pattern"
@@ -108,18 +106,12 @@ def _check_size(alternatives: Mapping[str, Sequence[str]]) -> None:
         )
 
 
-def key_of(override: str) -> str:
-    """Return the key that an override sets."""
-    return override.partition("=")[0].lstrip("+")
-
-
-def is_choice(override: str) -> bool:
+def is_choice(override: Override) -> bool:
     """Return whether an override selects an option of a config group."""
-    key = key_of(override)
-    return "." not in key and override.partition("=")[2] in files_of(key)
+    return "." not in override.key and override.text in files_of(override.slot)
 
 
-def values_of(override: str) -> dict[str, Any]:
+def values_of(override: Override) -> dict[str, Any]:
     """Return the values that an override sets or sweeps, by their spelling in Hydra's grammar.
 
     Call this function inside a `with initialized(...)` block.
@@ -127,20 +119,17 @@ def values_of(override: str) -> dict[str, Any]:
     Raises:
         ConfigurationError: the override cannot be understood.
     """
-    parser = OverridesParser.create()
-    spellings = (word.partition("=")[2] for (word,) in expand([override]))
+    alternatives = [each for (each,) in expand([override])]
     with explained([override]):
-        return {each: parser.parse_override(f"key={each}").value() for each in spellings}
+        return {each.text: each.value if each.has_value else "" for each in alternatives}
 
 
-def _alternatives(override: str) -> list[str]:
+def _alternatives(override: Override) -> list[Override]:
     """Return an override for each value of a sweep."""
-    key = override.partition("=")[0]
-    parser = OverridesParser.create(config_loader=GlobalHydra.instance().config_loader())
-    (parsed,) = parser.parse_overrides([with_readable_key(override)])
-    if not parsed.is_sweep_override():
+    if not override.by_hydra.is_sweep_override():
         return [override]
-    return [f"{key}={value}" for value in itertools.islice(_values(parsed), MAX_COMBINATIONS + 1)]
+    values = itertools.islice(_values(override), MAX_COMBINATIONS + 1)
+    return [override.with_text(str(value)) for value in values]
 
 
 def _values(override: Override) -> Iterator[object]:
@@ -149,9 +138,10 @@ def _values(override: Override) -> Iterator[object]:
     Ranges of floats use decimal arithmetic, because Hydra's `range(0.1,0.4,0.1)` includes
     0.30000000000000004 and 0.4.
     """
-    sweep = override.value()
+    sweep = override.by_hydra.value()
     if not isinstance(sweep, RangeSweep):
-        return override.sweep_string_iterator()
+        files = GlobalHydra.instance().config_loader()  # in which `glob` searches
+        return replace(override.by_hydra, config_loader=files).sweep_string_iterator()
     hydra_range = sweep.range()
     if isinstance(hydra_range, range):
         return iter(hydra_range)
@@ -163,9 +153,14 @@ def _values(override: Override) -> Iterator[object]:
     return (float(start + n * step) for n in range(math.ceil((stop - start) / step)))
 
 
-def _belongs_to_other_choice(
-    override: str, others: Sequence[str], combination: Sequence[str]
-) -> bool:
-    """Return whether a key exists only in config group options other than the chosen one."""
-    owners = owners_of(override.partition("=")[0])
-    return any(word in owners for word in others) and not any(w in owners for w in combination)
+def _without_keys_of_other_choices(
+    combination: Sequence[Override], choices: set[str]
+) -> tuple[Override, ...]:
+    """Drop the keys that exist only in swept options of a config group other than the chosen one."""
+    chosen = set(map(str, combination))
+
+    def fits(override: Override) -> bool:
+        owners = owners_of(override.prefixed_key)
+        return choices.isdisjoint(owners) or not chosen.isdisjoint(owners)
+
+    return tuple(filter(fits, combination))

@@ -1,1 +1,1 @@
-"""Stage 4: what makes the points of an experiment."""
+"""The parts of stage 4 that need no model: the labels of points, and the checks of factors."""

@@ -10,7 +10,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from quorumlab.flows.config.files.choices import choices_of, is_group
-from quorumlab.flows.config.parse.given import Given
+from quorumlab.flows.config.parse.override import Override
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
@@ -25,13 +25,13 @@ from quorumlab.sim_core.text.messages import describe_validation, did_you_mean, 
 
 MAX_ENDS = 50
 """Values of a factor that are checked alone. The others are checked with their points."""
-Compose = Callable[[Sequence[str]], dict[str, Any]]
+Compose = Callable[[Sequence[Override]], dict[str, Any]]
 """From further overrides to the completed values of a configuration."""
 
 
-def choices_in(row: Mapping[str, Any], group_keys: Sequence[str]) -> tuple[str, ...]:
+def choices_in(row: Mapping[str, Any], group_keys: Sequence[str]) -> tuple[Override, ...]:
     """Return the overrides that choose a row's options of config groups."""
-    return tuple(f"{key}={row[key]}" for key in group_keys if key in row)
+    return tuple(Override(key, str(row[key])) for key in group_keys if key in row)
 
 
 def given_in(factors: Mapping[str, Factor], row: Sequence[Any]) -> dict[str, Any]:
@@ -86,7 +86,7 @@ def check_ends(
         ConfigurationError: a factor does not exist, or one of its values is not allowed.
     """
     group_keys = list(filter(is_group, factors))
-    used: dict[tuple[str, ...], set[str]] = {}
+    used: dict[tuple[Override, ...], set[str]] = {}
     for row in rows:
         used.setdefault(choices_in(row, group_keys), set()).update(row)
     for choices, keys in used.items():
@@ -94,7 +94,7 @@ def check_ends(
         for key in (key for key in factors if key in keys and key not in group_keys):
             ends = ends_of(factors[key])
             is_new = may_add and key.startswith("parameters.") and part_at(values, key) is ABSENT
-            with_key = compose([*choices, Given(key, ends[0])]) if is_new else values
+            with_key = compose([*choices, Override.given(key, ends[0])]) if is_new else values
             expect_key(with_key, key, place)
             for value in ends:
                 _expect_allowed(with_key, key, value, place)
@@ -161,7 +161,7 @@ def expect_settable_later(ends: Mapping[str, Sequence[Any]], compose: Compose) -
     for key in (key for key in keys if part_at(values, key) is not ABSENT):
         for value in itertools.islice(ends[key], MAX_ENDS):
             quick = experiment_config(with_given(values, {key: value}))
-            if quick != experiment_config(compose([Given(key, value)])):
+            if quick != experiment_config(compose([Override.given(key, value)])):
                 raise ConfigurationError(
                     f"{key} cannot be drawn or searched for, because it decides how the model is "
                     "run. Sweep it with -m instead",

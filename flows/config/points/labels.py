@@ -6,21 +6,21 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from quorumlab.flows.config.parse.given import Given
 from quorumlab.flows.config.parse.names import as_name, names_in
+from quorumlab.flows.config.parse.override import Kind, Override
 from quorumlab.flows.config.parse.sweeps import is_choice
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.warm_ups import APPLY_KEY
 from quorumlab.sim_core.runs.points.coordinates import Coordinates, mentions
 from quorumlab.sim_core.runs.points.point_values import flatten, plain_name
 from quorumlab.sim_core.runs.points.slices import PART
 from quorumlab.sim_core.text.messages import expect_known
-from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY
 
 FIELD = re.compile(r"\{([^{}:]*)(?::\.(\d)f)?\}")
 PATTERN_KEY = "experiment.labels"
 
 
-def parts_for(pattern: str | None, parts: Mapping[str, Sequence[str]]) -> set[str]:
+def parts_for(pattern: str | None, parts: Mapping[str, Sequence[Override]]) -> set[str]:
     """Return the parts that set all fields of a pattern. The others keep the usual labels.
 
     If no part does, a field is probably misspelt. All parts are then returned, so that `label_from` says so.
@@ -30,15 +30,14 @@ def parts_for(pattern: str | None, parts: Mapping[str, Sequence[str]]) -> set[st
     return fitting or set(parts)
 
 
-def _fields_of(part: str, overrides: Sequence[str]) -> dict[str, str]:
-    pairs = (word.lstrip("+").partition("=") for word in overrides)
-    return {PART: part} | {plain_name(key): value for key, _, value in pairs}
+def _fields_of(part: str, overrides: Sequence[Override]) -> dict[str, str]:
+    return {PART: part} | {plain_name(override.slot): override.text for override in overrides}
 
 
-def label_from(pattern: str, part: str, overrides: Sequence[str]) -> str:
+def label_from(pattern: str, part: str, overrides: Sequence[Override]) -> str:
     """Return the label that `experiment.labels` gives to a point of a part.
 
-    >>> label_from("{part}-{rate:.2f}-{rule}", "wet", ["parameters.rate=0.6", "rule=fifo"])
+    >>> label_from("{part}-{rate:.2f}-{rule}", "wet", [Override("parameters.rate", "0.6"), Override("rule", "fifo")])
     'wet-0.60-fifo'
 
     Raises:
@@ -68,34 +67,41 @@ def label_from(pattern: str, part: str, overrides: Sequence[str]) -> str:
     return label
 
 
-def shortened_paths(overrides: set[str]) -> dict[str, str]:
+def shortened_paths(overrides: set[Override]) -> dict[Override, Override]:
     """Return a shorter form of each override whose value is a path, for use in labels.
 
     If all paths for a key have the same folders or the same extension, that common part is removed.
     """
-    parts: dict[str, dict[str, list[str]]] = {}
-    for word in overrides:
-        key, _, value = word.partition("=")
-        if "/" in value and not is_choice(word) and key != APPLY_KEY:
-            parts.setdefault(key, {})[word] = re.split(r"/|\.(?=[a-z])", value.strip("'\""))
+    parts: dict[str, dict[Override, list[str]]] = {}
+    for override in overrides:
+        key = override.prefixed_key
+        if "/" in override.text and not is_choice(override) and key != APPLY_KEY:
+            path = re.split(r"/|\.(?=[a-z])", override.text.strip("'\""))
+            parts.setdefault(key, {})[override] = path
     short = {}
-    for key, paths in parts.items():
+    for paths in parts.values():
         shared = set.intersection(*map(set, paths.values()))
-        for word, path in paths.items():
-            short[word] = f"{key}={'-'.join([p for p in path if p not in shared] or path[-2:])}"
+        for override, path in paths.items():
+            own = [part for part in path if part not in shared] or path[-2:]
+            short[override] = Override(override.key, "-".join(own))
     return short
 
 
-def label_of(override: str, change_section: str | None = None) -> str:
+def label_of(override: Override, change_section: str | None = None) -> str:
     """Return a label for an override: a config group option's name, or a key with its value.
 
-    >>> label_of("policy=strict"), label_of("policy.limit=0.2"), label_of("walk.drift=-1")
-    ('strict', 'limit-0.2', 'drift--1')
-    >>> label_of("policy@later.policy=lax", "later"), label_of("later.policy.limit=0.2", "later")
-    ('then-lax', 'then-limit-0.2')
+    >>> label_of(Override("policy", "strict")), label_of(Override("policy.limit", "0.2"))
+    ('strict', 'limit-0.2')
+    >>> label_of(Override("walk.drift", "-1"))
+    'drift--1'
+    >>> label_of(Override("policy@later.policy", "lax"), "later")
+    'then-lax'
+    >>> label_of(Override("later.policy.limit", "0.2"), "later")
+    'then-limit-0.2'
     """
-    key, _, value = override.lstrip("+~").partition("=")
-    if isinstance(override, Given) and isinstance(override.value, float):
+    key = override.key
+    value = override.text
+    if override.kind is Kind.GIVEN and isinstance(override.value, float):
         value = repr(float(f"{override.value:.12g}"))  # linspace gives 0.30000000000000004
     clean = re.sub(r"[^A-Za-z0-9_.-]+", "-", value).strip("-")
     group, _, package = key.partition("@")
@@ -111,12 +117,12 @@ def label_of(override: str, change_section: str | None = None) -> str:
     return f"then-{name}" if is_later else name
 
 
-def setting_of(override: str, settings: Mapping[str, Any]) -> dict[str, Any]:
+def setting_of(override: Override, settings: Mapping[str, Any]) -> dict[str, Any]:
     """Return the key that an override sets, with its value among the settings of a point.
 
     The result is empty if the key holds no single value there, as for a section.
 
-    >>> setting_of("policy@later.policy=lax", {"later": {"policy": {"kind": "lax"}}})
+    >>> setting_of(Override("policy@later.policy", "lax"), {"later": {"policy": {"kind": "lax"}}})
     {'later.policy': 'lax'}
     """
     key = _key_in_settings(override)
@@ -126,16 +132,16 @@ def setting_of(override: str, settings: Mapping[str, Any]) -> dict[str, Any]:
     return {key: values[stored_key]} if stored_key in values else {}
 
 
-def _key_in_settings(override: str) -> str:
-    if isinstance(override, Given):
+def _key_in_settings(override: Override) -> str:
+    if override.kind is Kind.GIVEN:
         return override.key
-    key = ".".join(names_in(override.lstrip("~")))
+    key = ".".join(names_in(override.key))
     group, _, package = key.partition("@")
     return package if package and "." not in group else key
 
 
 def coordinates_of(
-    override: str, word: str, settings: Mapping[str, Any], *, is_shortened: bool
+    override: Override, word: str, settings: Mapping[str, Any], *, is_shortened: bool
 ) -> Coordinates:
     """Return what a swept override adds to the coordinates of a point.
 
@@ -150,10 +156,10 @@ def coordinates_of(
     """
     key = _key_in_settings(override)
     setting = setting_of(override, settings)
-    is_option = "." not in override.partition("=")[0].partition("@")[0]
+    is_option = "." not in override.key.partition("@")[0]
     is_spelled = word == str(setting.get(key)) if is_option else key != APPLY_KEY
     if setting and is_spelled and not is_shortened:
         return Coordinates(swept=setting, spelled=(key,), choices=(key,) if is_option else ())
-    swept = setting if setting and not is_option else {key: override.partition("=")[2]}
+    swept = setting if setting and not is_option else {key: override.text}
     implied = (key,) if setting and mentions(word, key, setting[key]) else ()
     return Coordinates(name=word, swept=swept, implied=implied)

@@ -6,13 +6,14 @@ import itertools
 from collections.abc import Mapping
 from typing import Any
 
-from quorumlab.flows.config.parse.given import Given
+from quorumlab.flows.config.parse.override import Override
 from quorumlab.flows.python.arguments.parameters import is_json, labels_of, values_of
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.imported.model_objects import model_text
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.warm_ups import APPLY_KEY
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY, SECTION
+from quorumlab.sim_core.user_models.settings.intervention import SECTION
 
 
 class InterventionArgument:
@@ -63,7 +64,7 @@ class InterventionArgument:
             if callable(function) and Cells.of(function).functions_in(function)
         }
 
-    def rows(self, places: Mapping[str, str]) -> list[tuple[Given, ...]]:
+    def rows(self, places: Mapping[str, str]) -> list[tuple[Override, ...]]:
         """Return a row for each combination of the intervention's values.
 
         Args:
@@ -79,7 +80,9 @@ class InterventionArgument:
             columns[APPLY_KEY] = [
                 places.get(label) or _location_of(function) for label, function in pairs
             ]
-        given = ([Given(key, value) for value in values] for key, values in columns.items())
+        given = (
+            [Override.given(key, value) for value in values] for key, values in columns.items()
+        )
         return list(itertools.product(*given))
 
 

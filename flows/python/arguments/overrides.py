@@ -2,7 +2,7 @@
 
 Settings become Hydra overrides: `replicates=10` becomes `experiment.replicates=10`. Parameter
 values bypass Hydra's grammar, in which commas, quotes and `${...}` have special meanings. Each
-value is instead stored with its key in a `Given`, and each point is a row of `Given` objects.
+value is instead stored with its key in an `Override`, and each point is a row of `Override` objects.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from typing import Any, Self
 
 from quorumlab.flows.config.files.choices import choices_of
 from quorumlab.flows.config.files.search_path import groups
-from quorumlab.flows.config.parse.given import Given, Parts
+from quorumlab.flows.config.parse.given import Parts
+from quorumlab.flows.config.parse.override import Override, key_of
 from quorumlab.flows.config.parse.spelling import override_value, quoted
-from quorumlab.flows.config.parse.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
 from quorumlab.flows.python.arguments.intervention import InterventionArgument
 from quorumlab.flows.python.arguments.parameters import Parameters
@@ -100,7 +100,7 @@ class Arguments:
             raise ConfigurationError("factors: a parameter is given twice. Remove one")
         return prefixed
 
-    def resolved(self, others: Iterable[str] = ()) -> tuple[list[str], list[list[Given]]]:
+    def resolved(self, others: Iterable[str] = ()) -> tuple[list[str], list[list[Override]]]:
         """Return the overrides, and a row of parameter values for each point.
 
         If the model is defined in a notebook or a script, this may write a generated model file.
@@ -137,7 +137,7 @@ class Arguments:
         change = InterventionArgument(self.intervention)
         given = {override.key: override for row in reversed(rows) for override in row}.values()
         _expect_no_duplicates(
-            [*setting_overrides, *given, *change.given_keys()], [*self.overrides, *others]
+            [*setting_overrides, *map(str, given), *change.given_keys()], [*self.overrides, *others]
         )
         model_overrides, policy_locations = self._model_overrides(parameters, change.from_cells())
         changes = list(change.rows(policy_locations))
@@ -157,7 +157,7 @@ class Arguments:
             *self._workspace(),
         ], rows
 
-    def for_search(self, factors: Iterable[str] | None) -> tuple[list[str], list[Given]]:
+    def for_search(self, factors: Iterable[str] | None) -> tuple[list[str], list[Override]]:
         """Like `resolved`, for a search or calibration, which chooses its points itself.
 
         Args:

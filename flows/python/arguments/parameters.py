@@ -35,7 +35,7 @@ from typing import Any
 
 import numpy as np
 
-from quorumlab.flows.config.parse.given import Given
+from quorumlab.flows.config.parse.override import Override
 from quorumlab.flows.config.parse.sweeps import MAX_COMBINATIONS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.nested import REPLACE
@@ -155,7 +155,7 @@ class Parameters:
         self.choices[name] = dict(zip(labels, values, strict=True))
         return labels
 
-    def rows(self, *, is_exact: bool) -> list[list[Given]]:
+    def rows(self, *, is_exact: bool) -> list[list[Override]]:
         """Return a row of values for each point.
 
         Args:
@@ -178,23 +178,24 @@ class Parameters:
         repeated = next((row or ["an empty row"] for (row, _), n in counts.items() if n > 1), None)
         if repeated:
             raise ConfigurationError(
-                f"{shortened(listed(repeated))} appears twice. To repeat a point, pass replicates=N. "
+                f"{shortened(listed(list(map(str, repeated))))} appears twice. To repeat a point, pass replicates=N. "
                 "To give the model a whole list, put it into another: [[1, 1]]"
             )
-        parts_of: dict[tuple[Given, ...], tuple[str, ...]] = {}
+        parts_of: dict[tuple[Override, ...], tuple[str, ...]] = {}
         for row, parts in counts:
             parts_of[row] = (*parts_of.get(row, ()), *parts)
         self.parts = list(parts_of.values()) if self.parts else []
         return list(map(list, parts_of))
 
-    def _column_overrides(self, name: str, *, is_exact: bool) -> list[Given | None]:
+    def _column_overrides(self, name: str, *, is_exact: bool) -> list[Override | None]:
         """Return the override of each value of a parameter, and None for an empty cell."""
         values = self.columns[name]
         filled = [value for value in values if value is not EMPTY]
         stored = iter(self.stored(name, filled, is_exact=is_exact))
         if len(filled) == len(values) or name not in (*self.literals, *self.choices):
             return [
-                None if v is EMPTY else Given(f"parameters.{name}", next(stored)) for v in values
+                None if v is EMPTY else Override.given(f"parameters.{name}", next(stored))
+                for v in values
             ]
         # The converter in `classes.NAME` applies to all points, so every point needs a value that
         # it can convert. Fill the empty cells with the default.

@@ -4,4 +4,5 @@ project_deployments.py  finds and checks the project's deployments
 schedules.py            sets the schedules of prefect.yaml, and keeps those from Prefect's UI
 plain_forms.py          simplifies the forms of quorumlab's deployments
 missed_runs.py          skips scheduled flow runs that were due while the services were down
+shared_work.py          lets the forms share the import of a model
 """

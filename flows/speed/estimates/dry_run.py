@@ -21,8 +21,8 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import narrator_of, planner_of
 from quorumlab.sim_core.methods.history import Round
+from quorumlab.sim_core.model_interface.binder import binder_of
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.planning.planned_runs import PlannedRuns
@@ -64,9 +64,10 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         point_runs.point: point_runs for point_runs in tried.by_point or [plan.runs.by_point[0][:1]]
     }
     say_what_is_shared(plan.configs[0], "the dry run", console)
-    with console.status("estimating") as status, planning_cache(config.workspace, plan.name):
+    binder = binder_of(load_model(config.model), config.workspace, plan.name)
+    with console.status("estimating") as status:
         with watching(psutil.Process()) as usage:
-            trials = try_points(runs, lambda label: status.update(f"trying {label}"))
+            trials = try_points(runs, binder, lambda label: status.update(f"trying {label}"))
         status.update("estimating")
         is_once = may_be_once and all(map(_draws_nothing, trials.values()))
         if is_once:

@@ -10,6 +10,7 @@ from statistics import mean, median
 import numpy as np
 
 from quorumlab.flows.speed.estimates.trial import TriedRun, time_together, try_run, warm_up
+from quorumlab.sim_core.model_interface.binder import Binder
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.simulate import RunSpec
 
@@ -34,12 +35,13 @@ BATCH_SECONDS = 0.5
 
 
 def try_points(
-    runs: Mapping[int, Sequence[RunSpec]], announce: Callable[[str], None]
+    runs: Mapping[int, Sequence[RunSpec]], binder: Binder, announce: Callable[[str], None]
 ) -> dict[int, TriedRun]:
     """Choose a sample of points, try one run of each, and return the trials by point index.
 
     Args:
         runs: the runs of all points, by point index.
+        binder: checks each point before it is tried.
         announce: called with the label of each point before the point is tried.
 
     Raises:
@@ -53,11 +55,11 @@ def try_points(
         first = runs[point][0].resolved()
         announce(first.point)
         began = time.monotonic()
-        warm_up(first)
-        trials[point] = try_run(first, time.monotonic() + MAX_SECONDS - sum(durations))
+        warm_up(first, binder)
+        trials[point] = try_run(first, binder, time.monotonic() + MAX_SECONDS - sum(durations))
         durations.append(time.monotonic() - began)
     total = mean(trial.seconds for trial in trials.values()) * sum(map(len, runs.values()))
-    return trials if total < NEGLIGIBLE_SECONDS else trials | _time_in_batches(trials, runs)
+    return trials if total < NEGLIGIBLE_SECONDS else trials | _time_in_batches(trials, runs, binder)
 
 
 def _in_order_of_trial(points: list[int]) -> list[int]:
@@ -73,7 +75,7 @@ def _in_order_of_trial(points: list[int]) -> list[int]:
 
 
 def _time_in_batches(
-    alone: Mapping[int, TriedRun], runs: Mapping[int, Sequence[RunSpec]]
+    alone: Mapping[int, TriedRun], runs: Mapping[int, Sequence[RunSpec]], binder: Binder
 ) -> dict[int, TriedRun]:
     """Return corrected trials for the points whose runs are faster in a batch.
 
@@ -86,7 +88,7 @@ def _time_in_batches(
     }
     faster = [point for point, batch in batches.items() if len(batch) > 1]
     gains = {
-        point: _seconds_per_run(batches[point]) / alone[point].seconds
+        point: _seconds_per_run(batches[point], binder) / alone[point].seconds
         for point in faster[:BATCHED_POINTS]
     }
     return {
@@ -109,9 +111,9 @@ def _choose_batch(specs: Sequence[RunSpec], alone: TriedRun) -> Sequence[RunSpec
     return specs[: min(BATCH_RUNS, int(BATCH_SECONDS / alone.seconds))]
 
 
-def _seconds_per_run(batch: Sequence[RunSpec]) -> float:
+def _seconds_per_run(batch: Sequence[RunSpec], binder: Binder) -> float:
     first = batch[0]
-    warm_up(first)
+    warm_up(first, binder)
     size = Sizing.of(first.model).together(first.config)
     parts = (batch[start : start + size] for start in range(0, len(batch), size))
     return mean(time_together(part, BATCH_SECONDS) for part in parts)

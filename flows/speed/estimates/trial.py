@@ -14,6 +14,7 @@ import numpy as np
 
 from quorumlab.flows.speed.estimates.stopwatch import Stopwatch
 from quorumlab.sim_core.ledger.stored_runs.checkpoint_rows import KEPT_CHECKPOINTS
+from quorumlab.sim_core.model_interface.binder import Binder
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing, Rehearsing
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import (
@@ -123,15 +124,15 @@ class _Observer:
             raise _TimeIsOver(spent, 0)
 
 
-def warm_up(spec: RunSpec) -> None:
+def warm_up(spec: RunSpec, binder: Binder) -> None:
     """Load or compile a model before it is timed, because a worker does that work only once."""
-    spec.model.check(spec.config)
+    binder.check(spec.config)
     if Rehearsing.of(spec.model).is_first_step_slow:
         simulation = spec.model.start(spec.config, [Replicate(spec.seed, 0)], ExecutionOptions())
         simulation.advance(1, lambda _: None)
 
 
-def try_run(spec: RunSpec, deadline: float) -> TriedRun:
+def try_run(spec: RunSpec, binder: Binder, deadline: float) -> TriedRun:
     """Simulate a run, or its first steps. `deadline` is a `time.monotonic()` value.
 
     Raises:
@@ -145,7 +146,7 @@ def try_run(spec: RunSpec, deadline: float) -> TriedRun:
     if n_steps == 0:
         return TriedRun(spec, (), seconds)
     short = _shorten_run(spec, max(1, int(n_steps * STORED_SHARE)), seconds)
-    warm_up(short)  # stopping the run has ended the model's process
+    warm_up(short, binder)  # stopping the run has ended the model's process
     trial = _try_whole_run(short, _Observer(short))
     share = short.steps / spec.steps
     return replace(trial, seconds=seconds, share=share, n_values=trial.n_values / share)

@@ -10,10 +10,10 @@ from typing import Any
 from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.runs.planning.point_maker import value_at
+from quorumlab.sim_core.settings.variables import ENV_SET
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.settings.external import name_of
-from quorumlab.sim_core.user_models.settings.variables import ENV_SET
 from quorumlab.sim_core.user_models.timing.subject import Subject
 from quorumlab.sim_core.versions.mentions import words_in
 from quorumlab.sim_core.versions.version import Version, file_differences

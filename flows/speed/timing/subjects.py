@@ -16,7 +16,7 @@ from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import first_plan
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.binder import binder_of
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.planning.point_maker import value_at
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -111,9 +111,9 @@ def subjects_of(
     loaded_models = dict[Hashable, LoadedModel]()
     subjects = list[Subject]()
     try:
-        with planning_cache(workspace):
-            for point_runs in runs:
-                EXTERNAL.check(_settings(point_runs[0].resolved()))
+        binder = binder_of(EXTERNAL, workspace)
+        for point_runs in runs:
+            binder.check(_settings(point_runs[0].resolved()))
         for point_runs in runs:
             settings = _settings(point_runs[0])
             job = settings.hydra.job.model_dump_json()

@@ -1,13 +1,13 @@
-"""Turn values into the settings of a point, without composing that point.
+"""Turn values into the settings of a point.
 
-`with_given` is the only shortcut around Hydra and `Preparation.complete`. It replaces values in
-completed settings, and updates the derived values and the horizon, which may depend on them.
+`with_given` makes the points of every kind of study. It replaces values in settings that are composed and
+bound, and updates the derived values and the horizon, which may depend on them. That is right only for a
+key that changes nothing else.
 
-- Sweeps, parts, designs and tables know their values in advance. `flows/assembly/similar_points.py`
-  compares the shortcut with a full composition, and stops using it if the two differ.
+- Sweeps, parts, designs and tables know their values in advance. `flows/assembly/point_configs.py`
+  binds a further point for each value of any other key.
 - Searches, draws and calibrations choose their values later, when nothing can be composed any more.
-  `flows/config/points/factor_checks.py` makes the same comparison before the runs, and refuses a factor for
-  which the two differ.
+  `flows/config/points/factor_checks.py` refuses any other key as their factor.
 
 All runs of a point share its horizon, so a draw cannot change the horizon. `expect_whole_runs`
 refuses draws that would need a longer one.

@@ -53,6 +53,7 @@ from quorumlab.sim_core.user_models.binding.attribute_advice import (
 )
 from quorumlab.sim_core.user_models.binding.seeds import SeedGuess
 from quorumlab.sim_core.user_models.binding.trials.first_steps import trial_of
+from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.parameters.given import recorded
 from quorumlab.sim_core.user_models.parameters.signatures import names_of
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
@@ -84,6 +85,7 @@ def detected(
     *,
     has_steps: bool,
     experiment: Mapping[str, Any],
+    trials: Trials,
 ) -> ExternalSettings:
     """Return settings with their binding, seeding, steps and the model's default parameters.
 
@@ -94,7 +96,7 @@ def detected(
         ConfigurationError: the model cannot be loaded, or the settings do not fit it.
     """
     description = described(loaded)
-    kind, method, trial = _way_of(settings, loaded, experiment)
+    kind, method, trial = _way_of(settings, loaded, experiment, trials)
     if kind == "function" and has_steps and settings.simulation.steps > 1:
         kind = "steps"
     expect_python_object(settings, kind)
@@ -139,7 +141,9 @@ def detected(
             "For a model with steps, set collect.file too"
         )
     if kind == "steps":
-        return settings.model_copy(update={"binding": _of_steps(settings, loaded, experiment)})
+        return settings.model_copy(
+            update={"binding": _of_steps(settings, loaded, experiment, trials)}
+        )
     _expect_no_step_settings(settings, binding)
     return settings
 
@@ -154,7 +158,7 @@ def default_parameters(settings: ExternalSettings, loaded: LoadedModel) -> dict[
     kind: Kind = "command" if description["form"] == "command" else "script"
     method = ""
     if not (description["form"] == "command" or description.get("may_be_started")):
-        kind, method, _ = _way_of(settings, loaded, {})
+        kind, method, _ = _way_of(settings, loaded, {}, Trials())
     signature = loaded.signature_as(settings, kind, method)
     seeds = SeedGuess(settings, kind, signature, description.get("seed_words", []))
     seed_names = [*filter(None, [seeds.first]), *seeds.further]
@@ -162,11 +166,11 @@ def default_parameters(settings: ExternalSettings, loaded: LoadedModel) -> dict[
 
 
 def with_dictionaries(
-    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any], trials: Trials
 ) -> ExternalSettings:
     """Return settings with which a stepped model that reports nothing has its dictionaries read.
 
-    `External.complete` (`model.py`) calls this after `detected`.
+    `binder.py` calls this after `detected`.
     """
     binding = settings.binding
     description = loaded.description
@@ -176,7 +180,7 @@ def with_dictionaries(
         return settings
     if binding.trial is None and description["has_collector"]:
         return settings
-    trial = binding.trial or trial_of(settings, loaded, binding, experiment)
+    trial = binding.trial or trial_of(settings, loaded, binding, experiment, trials)
     binding = binding.model_copy(update={"trial": trial, "source": binding.source or trial.source})
     if trial.has_dictionaries:
         binding = binding.with_extra(DICTIONARIES)
@@ -193,13 +197,13 @@ def with_binding(settings: ExternalSettings, loaded: LoadedModel) -> ExternalSet
             described(loaded)["form"] in ("command", "script") and "{" not in settings.program
         )
         stored = settings.model_copy(update={"run_as": "program"} if is_program else {})
-        binding = detected(stored, loaded, has_steps=True, experiment={}).binding
+        binding = detected(stored, loaded, has_steps=True, experiment={}, trials=Trials()).binding
         loaded.bound[id(settings)] = settings, settings.model_copy(update={"binding": binding})
     return loaded.bound[id(settings)][1]
 
 
 def _way_of(
-    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any], trials: Trials
 ) -> tuple[Kind, str, FirstLook | None]:
     """Return the kind of a model, the method that runs it, and the trial if one was needed to decide."""
     description = loaded.description
@@ -213,7 +217,7 @@ def _way_of(
             return "program", "", None
         if settings.parameter_file or settings.templates:
             return form, "", None
-        trial = trial_of(settings, loaded, Binding(kind="program"), experiment)
+        trial = trial_of(settings, loaded, Binding(kind="program"), experiment, trials)
         return form if trial.answers is False else "program", "", trial
     if settings.run_as is not None:
         raise ConfigurationError(
@@ -248,7 +252,7 @@ def _other_method(settings: ExternalSettings, description: Description, method: 
 
 
 def _of_steps(
-    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any], trials: Trials
 ) -> Binding:
     """Return the binding of a class that is stepped: what ends its runs, and when it is read."""
     binding = settings.binding
@@ -261,7 +265,7 @@ def _of_steps(
     trial = None
     is_built = description["form"] == "function"
     if is_built or guesses_reading or (guesses_stop and "running" in description["words"]):
-        trial = trial_of(settings, loaded, binding, experiment)
+        trial = trial_of(settings, loaded, binding, experiment, trials)
     seen = trial or FirstLook()
     if seen.failure and seen.failure.startswith(NOT_STEPPED):
         raise ConfigurationError(seen.failure.removeprefix(NOT_STEPPED), key="simulation.steps")

@@ -21,11 +21,10 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_process.programs import (
     is_script,
     may_be_started,
@@ -41,7 +40,7 @@ from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.pool import adopt, described
 from quorumlab.sim_core.user_models.reuse.earlier import EARLIER
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
-from quorumlab.sim_core.user_models.settings.intervention import locations_of, noted_locations
+from quorumlab.sim_core.user_models.settings.intervention import locations_of
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS, fingerprint
 from quorumlab.sim_core.versions.freezing.freeze import Project, freeze
 from quorumlab.sim_core.versions.mentions import (
@@ -65,40 +64,30 @@ SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "work
 
 
 def todays_version(
-    source: ExternalSettings, experiment: object = None, *, is_for_workers: bool = False
+    source: ExternalSettings,
+    experiment: str | None = None,
+    policies: Collection[str] = (),
+    *,
+    is_for_workers: bool = False,
 ) -> Version:
-    """Return the version of a model's project, which is the same for all points of an experiment.
+    """Return the version of a model's project as it is now.
 
-    Only its libraries can differ, where the points' variables decide what the model imports.
-    If it `is_for_workers` of this machine, they can share the import of those libraries.
+    Args:
+        source: The settings of a point.
+        experiment: The name of the experiment, if the user has given one.
+        policies: The files and modules of the functions that other points apply.
+        is_for_workers: Whether workers of this machine will run it, and can share the import of its
+            libraries.
 
     Raises:
         ConfigurationError: the model cannot be loaded, or `inputs` names no file.
     """
-    cache = current_planning_cache()
-    key = source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates", "hydra"})
-    policies = sorted(noted_locations() | locations_of([source.intervention.get(APPLY)]))
-    store = VersionStore(cache.workspace or source.workspace)
-    reporters = source.collect.reporters
-    name = None if experiment is None else str(experiment)  # it is not validated yet
-    return cache.once(
-        f"{key} {policies} {reporters}",
-        lambda: _freeze(source, store, name, policies, is_for_workers=is_for_workers),
-    )
-
-
-def _freeze(
-    source: ExternalSettings,
-    store: VersionStore,
-    experiment: str | None,
-    policies: Sequence[str],
-    *,
-    is_for_workers: bool,
-) -> Version:
     from quorumlab.sim_core.user_models.reuse.code_hash import (
         with_code_hash,  # workers need no database
     )
 
+    store = VersionStore(source.workspace)
+    policies = sorted({*policies, *locations_of([source.intervention.get(APPLY)])})
     start = project_folder().resolve()
     further_code = _files_of_cells(source, policies, start)
     if source.collect.reporters is not None:
@@ -127,7 +116,7 @@ def _freeze(
     return version
 
 
-def _add_policies(mentions: Mentions, locations: Sequence[str], start: Path) -> None:
+def _add_policies(mentions: Mentions, locations: Collection[str], start: Path) -> None:
     """Add the files of `intervention.apply`, and what they refer to.
 
     They do not become `sources`, on which every run depends. A run reads them at the step of its
@@ -176,7 +165,7 @@ def _edited_files(source: ExternalSettings, start: Path) -> list[Path]:
     return [*(absolute(name, start) for name in named), *filter(None, [script])]
 
 
-def _files_of_cells(source: ExternalSettings, policies: Sequence[str], start: Path) -> list[Path]:
+def _files_of_cells(source: ExternalSettings, policies: Collection[str], start: Path) -> list[Path]:
     """Return the files that a notebook has written for the model, the values of parameters, or a policy."""
     places = (
         each.rpartition(":")[0].removesuffix(".py")
@@ -229,7 +218,7 @@ def executable_of(settings: ExternalSettings) -> dict[str, str]:
     return {} if path is None else {f"the program {name}": fingerprint(Path(path))[:12]}
 
 
-def expect_unchanged(settings: ExternalSettings) -> None:
+def expect_unchanged(settings: ExternalSettings, experiment: str | None) -> None:
     """Check what a version has no copy of: large and outside files, and libraries.
 
     Raises:
@@ -240,7 +229,7 @@ def expect_unchanged(settings: ExternalSettings) -> None:
     root = store.root_of(version)
     start = store.start_of(version)
     names = _in_use(store, version, name_of(settings.program), outdated(version, root))
-    changed = _changed_inputs(store, version, start)
+    changed = _changed_inputs(store, version, start, experiment)
     names += [name for name in changed if not _is_not_in_copy(version, name, root, start)]
     executables = executable_of(settings).items()
     names += [name for name, found in executables if version.libraries.get(name) != found]
@@ -274,7 +263,7 @@ def _is_not_in_copy(version: Version, name: str, root: Path, start: Path) -> boo
 
 def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
     """Check the runs of a shared ledger, which a new workspace did not know when it froze a version."""
-    if names := _changed_inputs(store, version, version.start):
+    if names := _changed_inputs(store, version, version.start, None):
         raise ConfigurationError(
             "the ledger already has runs of this model with a different version of "
             f"{listed(names)}. This workspace is new, so quorumlab found those runs only after it "
@@ -282,7 +271,9 @@ def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
         )
 
 
-def _changed_inputs(store: VersionStore, version: Version, start: Path) -> list[str]:
+def _changed_inputs(
+    store: VersionStore, version: Version, start: Path, experiment: str | None
+) -> list[str]:
     """Return the files that differ from what the stored runs of a version have read."""
     from quorumlab.sim_core.ledger.access import opened
     from quorumlab.sim_core.user_models.reuse.stored_use import changed_inputs
@@ -290,9 +281,7 @@ def _changed_inputs(store: VersionStore, version: Version, start: Path) -> list[
     if not Workspace(store.workspace).has_ledger:
         return []
     with opened(store.workspace) as (_, ledger):
-        return list(
-            changed_inputs(ledger, version.code, start, current_planning_cache().experiment)
-        )
+        return list(changed_inputs(ledger, version.code, start, experiment))
 
 
 def save_versions(points: Sequence[ExternalSettings]) -> None:

@@ -16,8 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
-from quorumlab.sim_core.model_interface.warm_ups import CHANGE_STEP, INTERVENTION
+from quorumlab.sim_core.model_interface.warm_ups import APPLY_KEY, CHANGE_STEP, INTERVENTION
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.model_process.protocol import APPLY, Values
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
@@ -28,7 +27,6 @@ from quorumlab.sim_core.system.machine.paths import relative_name
 
 SECTION = INTERVENTION
 STEP = CHANGE_STEP
-APPLY_KEY = f"{SECTION}.{APPLY}"
 WITH_FACTORS = ("design", "optimise", "uncertainty", "calibrate")
 
 
@@ -75,11 +73,9 @@ def completed_section(values: Mapping[str, Any]) -> Values:
         raise ConfigurationError(
             "expected intervention.step=N and intervention.NAME=VALUE", key=SECTION
         )
-    for study, key, factor in factors_in(values):
+    for study, key, _ in factors_in(values):
         if not key.startswith(f"{SECTION}."):
             continue
-        if key == APPLY_KEY and isinstance(factor, list):
-            note_functions(factor)
         if part_at({SECTION: section}, key) is not ABSENT:
             continue
         if study == "design" and values[study].get("kind") == "one_at_a_time":
@@ -123,12 +119,11 @@ def _from_the_project(function: str) -> str:
     return f"{relative_location(location)}:{name}"
 
 
-def note_functions(functions: Iterable[object]) -> None:
-    """Add the files of some functions to the version of the experiment that is being planned.
-
-    Call it for all points before the first is completed, so that they get one version.
-    """
-    noted_locations().update(locations_of(functions))
+def varied_functions(values: Mapping[str, Any]) -> Iterator[object]:
+    """Yield the functions among which a design, a search or a draw chooses."""
+    for _, key, factor in factors_in(values):
+        if key == APPLY_KEY and isinstance(factor, list):
+            yield from factor
 
 
 def locations_of(functions: Iterable[object]) -> set[str]:
@@ -143,8 +138,3 @@ def relative_location(location: str) -> str:
         return location
     file = project_folder() / Path(location).expanduser()
     return relative_name(file.parent.resolve() / file.name, project_folder().resolve())
-
-
-def noted_locations() -> set[str]:
-    """Return the files and modules that `note_functions` has got."""
-    return current_planning_cache().once("locations of interventions", set)

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -23,24 +23,26 @@ from pydantic import AfterValidator, BeforeValidator, Field
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.schema import Frozen, Texts
-from quorumlab.sim_core.text.messages import shown
+from quorumlab.sim_core.settings.variables import (
+    ENV_COPY,
+    ENV_SET,
+    HASH_SEED,
+    THREAD_COUNTS,
+    not_set,
+    obstacle_to_copying,
+)
 from quorumlab.sim_core.user_models.settings.secret_values import (
     LONG_KEY,
     Secrets,
     is_secret_variable,
 )
 
-ENV_SET = "hydra.job.env_set"
-ENV_COPY = "hydra.job.env_copy"
 LOGIN = re.compile(r"://[^/\s:@]*:[^/\s@{$%][^/\s@]*@")
 """A password in an address, unless a variable or a placeholder stands for it."""
-THREAD_COUNTS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS")
-"""Unless they are set, the second and third take the value of the first, as they do by hand."""
 THREADS_ON_MACOS = "VECLIB_MAXIMUM_THREADS"
 """NumPy uses Apple's Accelerate there, which reads only this. It follows too, unless it is copied."""
 NUMBA_THREADS = "NUMBA_NUM_THREADS"
 """It follows too, unless it is copied, or the model chooses its number itself."""
-HASH_SEED = "PYTHONHASHSEED"
 
 
 def _as_name(name: str) -> str:
@@ -56,18 +58,9 @@ def _as_text(value: object) -> object:
 
 def _may_be_copied(names: tuple[str, ...]) -> tuple[str, ...]:
     for name in map(_as_name, names):
-        if obstacle := _obstacle_to_copying(name):
+        if obstacle := obstacle_to_copying(name):
             raise ValueError(obstacle)
     return names
-
-
-def _obstacle_to_copying(name: str) -> str | None:
-    if name not in (*THREAD_COUNTS, HASH_SEED):
-        return None
-    return (
-        f"results depend on {name}, so it cannot be copied from your environment. Set "
-        f"{ENV_SET}.{name}=VALUE instead"
-    )
 
 
 Name = Annotated[str, AfterValidator(_as_name)]
@@ -120,15 +113,28 @@ class JobSection(Frozen):
         return Secrets(os.environ, self.copied())
 
 
+def secret_variables(copied: Collection[str]) -> dict[str, str]:
+    """Return the variables of this process whose values must not occur in a setting."""
+    return {
+        name: value
+        for name, value in os.environ.items()
+        if len(value) >= LONG_KEY and (name in copied or is_secret_variable(name, value))
+    }
+
+
+def has_secret(value: object, secrets: Iterable[str]) -> bool:
+    """Return whether `expect_no_secret` would refuse this value of a parameter."""
+    text = repr(value)
+    return bool(LOGIN.search(text)) or any(repr(secret)[1:-1] in text for secret in secrets)
+
+
 def expect_no_secret(command: str, parameters: Mapping[str, Any], job: JobSection) -> None:
     """Check that the settings have no secret, as after `parameters.key=$API_KEY`.
 
     Raises:
         ConfigurationError: a setting has the value of such a variable, or an address with a password.
     """
-    for name, secret in os.environ.items():
-        if len(secret) < LONG_KEY or not (name in job.env_copy or is_secret_variable(name, secret)):
-            continue
+    for name, secret in secret_variables(job.env_copy).items():
         text = (
             f"it has the value of ${name}, which seems to be a secret, and settings are published"
         )
@@ -162,9 +168,3 @@ class HydraSection(Frozen):
     """The settings of Hydra's own that reach a run."""
 
     job: JobSection = JobSection()
-
-
-def not_set(name: str) -> ConfigurationError:
-    """Return the error for a variable of `env_copy` that the command lacks."""
-    problem = f"the variable {shown(name)} is not set. Export it before you start quorumlab"
-    return ConfigurationError(_obstacle_to_copying(name) or problem, key=ENV_COPY)

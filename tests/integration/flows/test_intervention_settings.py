@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.flows.assembly.compose import compose_study
-from quorumlab.flows.config.parse.given import Given
+from quorumlab.flows.config.parse.override import Override
 from quorumlab.flows.deployed.model_form import _fields, _overrides
 from quorumlab.flows.deployed.registered import refuse_untrusted, registration
 from tests.support.commands.inline import call
@@ -97,7 +97,7 @@ def test_offered_intervention_acts_only_where_something_sets_it(overrides, expec
 
 
 def test_python_and_an_interpolation_set_an_offered_intervention():
-    assert sections(given=[[Given("intervention.tax", 0.5)]]) == taxes(0.5)
+    assert sections(given=[[Override.given("intervention.tax", 0.5)]]) == taxes(0.5)
     write({"conf/model/market.yaml": FILE + "levy: 0\nintervention: {step: 5, tax: '${levy}'}"})
     assert (sections(), sections("levy=0.5")) == ([{}], taxes(0.5))
 

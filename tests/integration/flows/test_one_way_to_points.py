@@ -10,7 +10,6 @@ from textwrap import dedent
 import pytest
 
 import quorumlab
-from quorumlab.flows.assembly import similar_points
 from quorumlab.flows.assembly.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
@@ -93,11 +92,6 @@ def project(tmp_path_factory):
         yield folder
 
 
-@pytest.fixture(autouse=True)
-def _early_shortcut(monkeypatch):
-    monkeypatch.setattr(similar_points, "N_COMPARED", 1)
-
-
 def chosen(model):
     python = Path(sys.executable) if model else None
     return [*choose_model(model, python), "experiment.replicates=1"]
@@ -110,7 +104,7 @@ def runs_of(config, points=()):
 
 
 def one_by_one(model, key, values, others):
-    """Return the runs of a separate command for each value, which takes no shortcut."""
+    """Return the runs of a separate command for each value, which has no other point."""
     others = [word for word in others if not word.startswith(f"{key}=")]
     commands = ([*chosen(model), *others, f"{key}={value}"] for value in values)
     return [run for words in commands for run in runs_of(*compose_experiment(words))]
@@ -191,18 +185,6 @@ def test_name_may_refer_to_a_factor_of_a_design_but_an_outcome_may_not():
     assert [point["n"] for point in points] == [2, 3]
     with pytest.raises(ConfigurationError, match="may not differ in outcomes"):
         parameters_of(*design, "outcomes.x='result * ${parameters.n}'")
-
-
-def test_table_with_strings_and_empty_cells_is_mostly_not_composed(tmp_path, monkeypatch):
-    table = tmp_path / "table.csv"
-    table.write_text("n,rule\n" + "".join(f"{n if n % 2 else ''},r{n}\n" for n in range(200)))
-    calls = []
-    load_values = similar_points.load_values
-    monkeypatch.setattr(
-        similar_points, "load_values", lambda *given: calls.append(given) or load_values(*given)
-    )
-    assert len(parameters_of("design=table", f"design.path={table}")) == 200
-    assert len(calls) == 2
 
 
 BY_HAND = """

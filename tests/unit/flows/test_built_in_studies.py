@@ -6,6 +6,7 @@ import pytest
 import yaml
 
 from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.override import parse
 from quorumlab.flows.config.points.labels import label_from
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.docs.pages import ROOT
@@ -44,7 +45,7 @@ def test_quickstart_marks_the_steps_at_which_the_attacks_begin():
 )
 def test_wrong_pattern_of_labels_says_what_to_write(pattern, message):
     with pytest.raises(ConfigurationError, match=message):
-        label_from(pattern, "wet", ["parameters.rate=0.6", "rule=fifo"])
+        label_from(pattern, "wet", [parse("parameters.rate=0.6"), parse("rule=fifo")])
 
 
 def test_released_label_stays_a_baseline_beside_a_sweep_and_a_further_part():

@@ -19,7 +19,7 @@ from quorumlab.flows.config.files.project_files import unreadable
 from quorumlab.flows.config.files.study_model import names_a_model
 from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.flows.config.parse.names import as_name
-from quorumlab.flows.config.parse.spelling import quote_expressions, quote_options, quote_title
+from quorumlab.flows.config.parse.override import parse
 from quorumlab.flows.deployed.registered import CLASSES, registration
 from quorumlab.flows.deployed.swept_policies import offered_settings
 from quorumlab.flows.environment import workspace_folder
@@ -36,6 +36,7 @@ from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
+from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.process.pool import loaded_model_of
 from quorumlab.sim_core.user_models.process.request import binding_of
 from quorumlab.sim_core.user_models.settings.binding import FirstLook
@@ -276,7 +277,7 @@ def _user_model_files(
 def _needs_steps(model: ExternalSettings) -> bool:
     """Return whether runs would be refused, because the model shows no end of its own."""
     try:
-        expect_clear_course(model, loaded_model_of(model))
+        expect_clear_course(model, loaded_model_of(model), Trials())
     except ConfigurationError as refusal:
         return STEPS in refusal.subjects
     return False
@@ -313,9 +314,7 @@ def _for_sweeper(sweep: Mapping[str, str]) -> dict[str, str]:
     >>> _for_sweeper({"parameters.size": "1,2", "outcomes.share": "max(ill)/size"})
     {'parameters.size': '1,2', 'outcomes.share': "'max(ill)/size'"}
     """
-    overrides = (quote_options(quote_title(f"{key}={text}")) for key, text in sweep.items())
-    pairs = (quote_expressions(override).partition("=") for override in overrides)
-    return {key: text for key, _, text in pairs}
+    return {key: parse(f"{key}={text}").text for key, text in sweep.items()}
 
 
 def _source_settings(settings: ExternalSettings, project: Path) -> dict[str, str]:

@@ -20,7 +20,6 @@ from quorumlab.flows.terminal.activity import say_what_is_shared
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import label_of
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.system.machine.processes import crash_of
 from quorumlab.sim_core.text.escaping import for_terminal
@@ -78,7 +77,7 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
         )
     store = VersionStore(workspace.folder)
     stored_version = store.version(stored.frozen)
-    with chdir(store.start_of(stored_version)), planning_cache(workspace.folder):
+    with chdir(store.start_of(stored_version)):
         settings = _with_current_files(stored, workspace.folder)
         loaded = loaded_model_of(settings)
     environment = (

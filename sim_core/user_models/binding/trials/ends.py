@@ -22,11 +22,11 @@ from typing import NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.model_interface.lengths import OPEN, STEPS
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.model_process.messages import Request
 from quorumlab.sim_core.model_process.protocol import END_FLAGS, GOING_FLAGS, Values
 from quorumlab.sim_core.user_models.binding.trials.first_steps import telling
+from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings.binding import LIKE_A_SEED
@@ -56,7 +56,7 @@ class Ending(NamedTuple):
     """Whether the trial has got far enough to see the model's attributes."""
 
 
-def expect_clear_course(settings: ExternalSettings, loaded: LoadedModel) -> None:
+def expect_clear_course(settings: ExternalSettings, loaded: LoadedModel, trials: Trials) -> None:
     """Check that a model's steps and its end are as the user means them.
 
     Raises:
@@ -69,7 +69,7 @@ def expect_clear_course(settings: ExternalSettings, loaded: LoadedModel) -> None
     if is_open and settings.stop_when == "never":
         raise _needs_steps(settings, loaded, "never ends with stop_when=never")
     key = f"course {settings.code} {settings.program} {settings.stop_when} {is_open}"
-    current_planning_cache().once(key, lambda: _try(settings, loaded))
+    trials.once(key, lambda: _try(settings, loaded))
 
 
 def _try(settings: ExternalSettings, loaded: LoadedModel) -> None:

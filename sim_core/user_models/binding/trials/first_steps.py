@@ -20,12 +20,12 @@ from pydantic import TypeAdapter, ValidationError
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.model_process.messages import Response, Task
 from quorumlab.sim_core.model_process.nested import with_values
 from quorumlab.sim_core.settings.factors import Distribution, Factor, flat_factors, values_at
 from quorumlab.sim_core.text.early_warnings import note_early
+from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.parameters.given import missing
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import binding_of, prepared_request
@@ -36,6 +36,7 @@ FACTOR: TypeAdapter[Factor] = TypeAdapter(Factor)
 MAX_TRIALS = 3
 """Points of one experiment that are tried, if the first fail or show nothing."""
 QUIET_SECONDS = 3.0
+WITHOUT_PARAMETERS = FirstLook(failure="it needs parameters")
 
 
 def first_steps(
@@ -51,7 +52,11 @@ def first_steps(
 
 
 def trial_of(
-    settings: ExternalSettings, loaded: LoadedModel, draft: Binding, experiment: Mapping[str, Any]
+    settings: ExternalSettings,
+    loaded: LoadedModel,
+    draft: Binding,
+    experiment: Mapping[str, Any],
+    trials: Trials,
 ) -> FirstLook:
     """Return the clear trial of a model's version, or else try these settings with a first binding."""
     from quorumlab.sim_core.user_models.reuse.code_hash import (
@@ -60,28 +65,36 @@ def trial_of(
 
     version = loaded.checkout.version
     program = name_of(settings.program)
-
-    def earlier() -> dict[str, FirstLook]:
+    if (version.code, program) not in trials.first_looks:
         stored = map(FirstLook.model_validate, stored_trials(version, program))
         usable = (trial for trial in stored if trial.is_clear)
-        return {f"stored {n}": trial for n, trial in enumerate(usable)}
-
-    tried = current_planning_cache().once(f"trials {version.code} {program}", earlier)
+        trials.first_looks[version.code, program] = {
+            f"stored {n}": trial for n, trial in enumerate(usable)
+        }
+    tried = trials.first_looks[version.code, program]
     if clear := next((trial for trial in tried.values() if trial.is_clear), None):
         return clear
     settings = settings.model_copy(
         update={"binding": draft, "parameters": with_factors(settings.parameters, experiment)}
     )
     if missing(loaded.call(settings), draft, loaded.signature(settings)):
-        return FirstLook(failure="it needs parameters")
+        return WITHOUT_PARAMETERS
     key = content_hash([settings.parameters, settings.classes])
     if key not in tried and len(tried) < MAX_TRIALS:
         tried[key] = _try_out(settings, loaded, experiment)
     return tried.get(key) or next(reversed(tried.values()))
 
 
+def is_last_word(trial: FirstLook, code: str, program: str, trials: Trials) -> bool:
+    """Return whether `trial_of` would return this trial for other values of the same parameters too."""
+    if trial.is_clear or trial == WITHOUT_PARAMETERS:
+        return True
+    tried = list(trials.first_looks[code, name_of(program)].values())
+    return len(tried) >= MAX_TRIALS and trial == tried[-1]
+
+
 def shows_states(
-    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any], trials: Trials
 ) -> bool:
     """Return whether a new trial finds states of agents. It serves all points that read the same."""
     binding = binding_of(settings)
@@ -90,7 +103,7 @@ def shows_states(
     if missing(loaded.call(settings), binding, loaded.signature(settings)):
         return False
     key = f"states {loaded.checkout.version.code} {settings.program} {settings.collect.attributes}"
-    trial = current_planning_cache().once(key, lambda: _try_out(settings, loaded, experiment))
+    trial = trials.once(key, lambda: _try_out(settings, loaded, experiment))
     return bool(trial.has_states)
 
 

@@ -13,7 +13,6 @@ from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.runs.points.namesakes import (
     ambiguous_length,
     ambiguous_name,
@@ -25,6 +24,7 @@ from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.meanings import Definition
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.user_models.binding.trials.first_steps import with_factors
+from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.binding.trials.reporters import short_run
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import binding_of
@@ -35,7 +35,7 @@ LOG = BothLoggers("quorumlab.experiment")
 
 
 def expect_unambiguous(
-    settings: ExternalSettings, loaded: LoadedModel, values: Mapping[str, Any]
+    settings: ExternalSettings, loaded: LoadedModel, values: Mapping[str, Any], trials: Trials
 ) -> None:
     """Check the formulas of the outcomes and figures among composed values.
 
@@ -48,9 +48,7 @@ def expect_unambiguous(
         if error is None:
             continue
         trial = partial(_metrics, settings, loaded, values)
-        metrics = current_planning_cache().once(
-            f"metrics {settings.frozen} {settings.program}", trial
-        )
+        metrics = trials.once(f"metrics {settings.frozen} {settings.program}", trial)
         if metrics is not None and name not in metrics:
             raise error
 

@@ -13,12 +13,12 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.model_process.protocol import APPLY
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.early_warnings import note_early, warn_early
 from quorumlab.sim_core.user_models.binding.trials.first_steps import QUIET_SECONDS
+from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
@@ -58,7 +58,7 @@ def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
         )
 
 
-def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:
+def expect_fitting(settings: ExternalSettings, loaded: LoadedModel, trials: Trials) -> None:
     """Check that the model takes the assignments of its intervention, or that its function takes the values.
 
     Raises:
@@ -68,13 +68,14 @@ def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:
     if not isinstance(step, int):
         return
     if step >= settings.simulation.steps:
-        _warn(f"intervention.step={step} is never reached in {settings.simulation.steps} steps")
+        text = f"intervention.step={step} is never reached in {settings.simulation.steps} steps"
+        trials.once(text, partial(warn_early, text))
     values = _assigned(settings)
     if not (values or settings.intervention.get(APPLY)):
         return
-    tried = _tried(settings, loaded)
+    tried = _tried(settings, loaded, trials)
     if tried.enums:
-        tried = _tried(settings, loaded, [values[path] for path in tried.enums])
+        tried = _tried(settings, loaded, trials, [values[path] for path in tried.enums])
     if tried.objection:
         raise ConfigurationError(loaded.checkout.as_original(tried.objection), subjects=(SECTION,))
 
@@ -88,12 +89,9 @@ def _assigned(settings: ExternalSettings) -> dict[str, Any]:
     return dict(assignments(values_of(settings.intervention)))
 
 
-def _warn(text: str) -> None:
-    warn = partial(warn_early, text)
-    current_planning_cache().once(text, warn)
-
-
-def _tried(settings: ExternalSettings, loaded: LoadedModel, members: Sequence[Any] = ()) -> Tried:
+def _tried(
+    settings: ExternalSettings, loaded: LoadedModel, trials: Trials, members: Sequence[Any] = ()
+) -> Tried:
     """Return the trial of an intervention with these names, and with these values of its enums."""
     from quorumlab.sim_core.model_process.calling.intervention import assignments
 
@@ -102,7 +100,7 @@ def _tried(settings: ExternalSettings, loaded: LoadedModel, members: Sequence[An
     key = repr([SECTION, settings.program, settings.frozen, function, names, members])
     if key in loaded.passed_interventions:
         return Tried(*loaded.passed_interventions[key])
-    tried = current_planning_cache().once(key, partial(_try, settings, loaded))
+    tried = trials.once(key, partial(_try, settings, loaded))
     if tried is not None and tried.objection is None:
         loaded.passed_interventions[key] = tried
     return tried or Tried()

@@ -25,7 +25,6 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, RunTimeout
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import REPORTERS_KEY, Values
@@ -33,6 +32,7 @@ from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models.binding.trials.first_steps import QUIET_SECONDS
+from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
@@ -47,7 +47,7 @@ READ_ONLY = (
 )
 
 
-def expect_working(settings: ExternalSettings, loaded: LoadedModel) -> None:
+def expect_working(settings: ExternalSettings, loaded: LoadedModel, trials: Trials) -> None:
     """Check that the reporters can be loaded and called. One trial serves all points that change the same names.
 
     Raises:
@@ -57,7 +57,7 @@ def expect_working(settings: ExternalSettings, loaded: LoadedModel) -> None:
         return
     changed = sorted(settings.intervention) if settings.intervention.get(STEP) is not None else []
     key = repr([REPORTERS_KEY, settings.program, settings.frozen, settings.collect, changed])
-    objection = current_planning_cache().once(key, partial(_objection, settings, loaded))
+    objection = trials.once(key, partial(_objection, settings, loaded))
     if objection is not None:
         raise ConfigurationError(objection.removeprefix(f"{REPORTERS_KEY}: "), key=REPORTERS_KEY)
 

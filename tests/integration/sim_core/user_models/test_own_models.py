@@ -170,7 +170,8 @@ def test_nothing_is_left_when_the_engine_is_killed_in_compiled_code(
     """Which lets no other thread of Python run."""
     code = f"""
 from quorumlab.flows.assembly.compose import compose_experiment
-from quorumlab.flows.config.parse.refusals import choose_model, quoted
+from quorumlab.flows.config.parse.command import choose_model
+from quorumlab.flows.config.parse.spelling import quoted
 from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 how = "import re; open('{tmp_path}/pid', 'w').write(str(os.getpid())); re.match('(a*)*b', 'a' * 40)"
@@ -195,7 +196,8 @@ def test_child_in_a_session_of_its_own_ends_with_the_command(run: Run, tmp_path:
     code = f"""
 import os
 from quorumlab.flows.assembly.compose import compose_experiment
-from quorumlab.flows.config.parse.refusals import choose_model, quoted
+from quorumlab.flows.config.parse.command import choose_model
+from quorumlab.flows.config.parse.spelling import quoted
 from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 how = "import subprocess; child = subprocess.Popen(['sleep', '100'], start_new_session=True); "

@@ -8,7 +8,12 @@ from hydra.errors import HydraException
 from omegaconf import OmegaConf
 
 from quorumlab.flows.config.compose.merge import initialized, unresolved
+from quorumlab.flows.config.parse.override import parse
 from tests.support.commands.projects import write
+
+
+def values_of(words):
+    return unresolved("config", list(map(parse, words))).values
 
 
 @pytest.mark.parametrize(
@@ -17,7 +22,7 @@ from tests.support.commands.projects import write
         ["program='a b/m.py:f'", "python='/x/bin/python'", "check_seed=false"],
         ["program='sim --rate={rate}, 1.5'", "isolation=none", "simulation.steps=7"],
         ["program='12'", "python=''", "isolation=null"],
-        ["program='it\\'s'", "experiment.name=1e3"],
+        ["program='it\\'s'", "experiment.seed=1e3"],
         ["program='a.py:f'", "++program=a.py:g"],
         ["simulation.steps=5", "++simulation.steps=9"],
         ["simulation.steps=5", "~simulation.steps"],
@@ -27,12 +32,12 @@ def test_values_are_those_of_hydra(overrides):
     words = ["model=external", *overrides]
     with initialized(words, "config"):
         expected = OmegaConf.to_container(hydra.compose("config", words))
-        assert unresolved("config", words).values == expected
+        assert values_of(words) == expected
 
 
 def test_key_of_another_model_is_refused():
     with initialized([], "config"), pytest.raises(HydraException, match="program"):
-        unresolved("config", ["program='m.py:f'"])
+        values_of(["program='m.py:f'"])
 
 
 def test_random_overrides_give_what_hydra_gives():
@@ -57,7 +62,7 @@ def test_random_overrides_give_what_hydra_gives():
             words.append(f"~{key}" if prefix == "~" else f"{prefix}{key}={rng.choice(values[key])}")
         with initialized([], "config"):
             expected = outcome(lambda w=words: OmegaConf.to_container(hydra.compose("config", w)))
-            assert outcome(lambda w=words: unresolved("config", w).values) == expected, words
+            assert outcome(lambda w=words: values_of(w)) == expected, words
 
 
 def test_users_group_may_have_the_name_of_a_key(tmp_path, monkeypatch):
@@ -71,4 +76,4 @@ def test_users_group_may_have_the_name_of_a_key(tmp_path, monkeypatch):
     )
     words = ["model=external", "+study=t", "isolation=none"]
     with initialized(words, "config"):
-        assert unresolved("config", words).values["parameters"] == {"k": 0}
+        assert values_of(words)["parameters"] == {"k": 0}

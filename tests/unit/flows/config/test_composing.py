@@ -10,8 +10,9 @@ from hydra.errors import HydraException
 from omegaconf import OmegaConf
 
 from quorumlab.flows.assembly.compose import compose_experiment
-from quorumlab.flows.config.compose.merge import composed
+from quorumlab.flows.config.compose.merge import resolved, unresolved
 from quorumlab.flows.config.files.search_path import CONF
+from quorumlab.flows.config.parse.override import parse
 
 ACCEPTED = [
     [],
@@ -30,6 +31,10 @@ REFUSED = [
 ]
 
 
+def composed(overrides):
+    return resolved(unresolved("config", list(map(parse, overrides))))
+
+
 @pytest.fixture
 def _hydra() -> Iterator[None]:
     with initialize_config_dir(str(CONF), version_base=None):
@@ -41,7 +46,7 @@ def _hydra() -> Iterator[None]:
 def test_values_are_those_of_hydra(overrides: list[str]) -> None:
     expected = OmegaConf.to_container(compose("config", overrides), resolve=True)
     for _ in range(2):
-        found = composed("config", overrides)
+        found = composed(overrides)
         assert found == expected
         found["points"] = "changed by the caller"
 
@@ -52,7 +57,7 @@ def test_refusals_are_those_of_hydra(overrides: list[str]) -> None:
     with pytest.raises(HydraException) as expected:
         compose("config", overrides)
     with pytest.raises(HydraException) as found:
-        composed("config", overrides)
+        composed(overrides)
     assert str(found.value) == str(expected.value)
 
 

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 from quorumlab.flows.config.compose.merge import initialized
 from quorumlab.flows.config.parse.command import check_overrides
+from quorumlab.flows.config.parse.override import parse
 from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.config.parse.sweeps import expand
 from quorumlab.sim_core.errors import ConfigurationError
@@ -53,14 +54,14 @@ def test_hydra_reads_back_any_value(value: Any) -> None:
 @given(st.text("ab1 =:é%#&+./-").map("a{}.csv".format))
 def test_path_needs_no_quotes(path: str) -> None:
     (override,), _ = check_overrides([f"traffic.path={path}"])
-    assert value_of(override) == path
+    assert value_of(str(override)) == path
 
 
 @given(st.integers(-300, 300), st.integers(1, 30), st.integers(1, 50))
 def test_range_has_the_decimals_that_were_typed(start: int, n: int, step: int) -> None:
-    words = expand([f"x=range({start / 100},{(start + n * step) / 100},{step / 100})"])
+    words = expand([parse(f"x=range({start / 100},{(start + n * step) / 100},{step / 100})")])
     expected = [Fraction(start + index * step, 100) for index in range(n)]
-    assert [Fraction(word.removeprefix("x=")) for (word,) in words] == expected
+    assert [Fraction(word.text) for (word,) in words] == expected
 
 
 @settings(max_examples=3 * settings().max_examples)
@@ -71,7 +72,7 @@ def test_any_override_is_expanded_or_refused_in_one_line(key: str, value: str) -
     except ConfigurationError as error:
         said = str(error)
     else:
-        assert {word.partition("=")[0] for (word,) in sweeps} == {key}
+        assert {word.prefixed_key for (word,) in sweeps} == {key}
         return
     assert said.isprintable()
     assert 0 < len(said) < 1_000

@@ -1,0 +1,158 @@
+"""Make the configuration of a point from its overrides. Sweeps, parts, designs and tables all do it here.
+
+The points of an experiment mostly differ in *free* values. Such a value chooses no file, and changes
+nothing that the model adds to the settings. So a point is made in two steps:
+
+1. The first point that has its other overrides is composed and bound (`Loader.load`).
+2. `with_given` puts the free values into that result. Searches and draws make their points with the same
+   function, when nothing can be composed any more.
+
+For example, `parameters.tills=1,2,3 parameters.rule=fifo,lifo seed_type=int,numpy` has twelve points.
+`seed_type` decides how the model is called, so it is not free, and one point is bound for each type.
+
+A value is free if all of this holds:
+
+- It is a single value or a list, and has no interpolation.
+- No later override changes it, or a part of it.
+- The model's binder says that it is free (`Binder.is_free`), and so are all values that refer to it.
+- `with_given` can resolve the interpolations of those values (`why_composed`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from quorumlab.flows.assembly.loader import Loaded, Loader
+from quorumlab.flows.config.compose.derived_values import texts_in, why_composed
+from quorumlab.flows.config.compose.merge import in_order_of_effect
+from quorumlab.flows.config.parse.hydra_errors import explained
+from quorumlab.flows.config.parse.override import Kind, Override
+from quorumlab.flows.config.parse.sweeps import is_choice
+from quorumlab.sim_core.model_interface.binder import Binder
+from quorumlab.sim_core.model_interface.registry import experiment_config
+from quorumlab.sim_core.runs.planning.point_maker import with_given
+from quorumlab.sim_core.runs.points.derived import ABSENT, following, is_within, overlap, part_at
+from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.settings import ExperimentConfig
+
+Pattern = tuple[object, ...]
+"""The overrides of a point, in which each value that may be free is replaced by its sort."""
+
+
+@dataclass(frozen=True)
+class BoundPoint:
+    """A point that is composed and bound, and from which others are made."""
+
+    values: Mapping[str, Any]
+    """Its completed values."""
+    shared: dict[str, Frozen]
+    """Its validated sections that no free value can change. Pydantic takes them as they are."""
+    free_keys: frozenset[str]
+    binder: Binder
+
+    def is_free(self, override: Override) -> bool:
+        """Return whether another point can be made from this one by setting that value."""
+        return override.key in self.free_keys and self.binder.is_free(
+            self.values, override.key, override.value
+        )
+
+
+class PointConfigs:
+    """Makes the configurations of one experiment's points."""
+
+    def __init__(self, loader: Loader, common: Collection[Override]) -> None:
+        """`common` contains the overrides that all points share."""
+        self.loader = loader
+        self._common = set(common)
+        self._bound: dict[Pattern, BoundPoint] = {}
+
+    def config_of(self, overrides: Sequence[Override]) -> ExperimentConfig:
+        """Return the configuration of a point.
+
+        Raises:
+            ConfigurationError: The point is invalid.
+        """
+        with explained(overrides):
+            own = (each for each in overrides if each not in self._common)
+            # Of several overrides with one key, only the last can be free.
+            varied = set({each.key: each for each in own if _is_simple(each)}.values())
+        while varied:
+            bound = self._bound_for(overrides, varied)
+            free = set(filter(bound.is_free, varied))
+            if free == varied:
+                given = {override.key: override.value for override in free}
+                return experiment_config(with_given(bound.values, given) | bound.shared)
+            varied = free
+        return experiment_config(self.loader.load(overrides).values)
+
+    def _bound_for(self, overrides: Sequence[Override], varied: Collection[Override]) -> BoundPoint:
+        """Return a point that has these overrides, apart from the values of the varied ones."""
+        pattern = tuple(_without_value(each) if each in varied else each for each in overrides)
+        if pattern in self._bound:
+            return self._bound[pattern]
+        loaded = self.loader.load(overrides)
+        config = experiment_config(loaded.values)
+        binder = self.loader.binder(config.model)
+        free_keys = frozenset(
+            override.key
+            for override in _last_words(overrides)
+            if override in varied and _is_free(override, loaded, config, binder)
+        )
+        bound = BoundPoint(loaded.values, _shared_sections(config), free_keys, binder)
+        if binder.is_settled(loaded.values):
+            self._bound[pattern] = bound
+        return bound
+
+
+def _is_simple(override: Override) -> bool:
+    """Return whether an override replaces a value by one that needs no composing."""
+    if override.kind is Kind.DELETE or not override.has_value:
+        return False
+    if isinstance(override.value, list):  # Hydra's `extend_list` keeps the earlier elements
+        return override.text.startswith("[") and override.is_inert
+    is_number = isinstance(override.value, int | float)
+    return is_number or (isinstance(override.value, str) and override.is_inert)
+
+
+def _without_value(override: Override) -> tuple[object, ...]:
+    sort = type(override.value)
+    return override.kind, override.key, float if sort is int else sort
+
+
+def _last_words(overrides: Sequence[Override]) -> Iterator[Override]:
+    """Yield the overrides whose values no later override changes."""
+    ordered = in_order_of_effect(overrides)
+    for n, override in enumerate(ordered):
+        if not overlap([override.key], [later.key for later in ordered[n + 1 :]]):
+            yield override
+
+
+def _is_free(override: Override, loaded: Loaded, config: ExperimentConfig, binder: Binder) -> bool:
+    """Return whether the value that a loaded point has from an override can be replaced."""
+    key = override.key
+    texts = texts_in(loaded.written)
+    followers = following(texts, [key])
+    if is_choice(override) or part_at(loaded.values, key) != override.value:
+        return False
+    # In a section such as `rates: ${usual}`, a key is set after its followers are resolved.
+    if why_composed(loaded.values, key) or (followers and is_within(key, texts)):
+        return False
+    # Any other follower is one of the user's variables, and matters only through its own followers.
+    settings = [each for each in (key, *followers) if is_within(each, type(config).model_fields)]
+    return all(
+        is_within(each, config.settings.model_fields)
+        and (value := part_at(loaded.values, each)) is not ABSENT
+        and binder.is_free(loaded.values, each, value)
+        for each in settings
+    )
+
+
+def _shared_sections(config: ExperimentConfig) -> dict[str, Frozen]:
+    """Return the sections that belong to the experiment, and not to its model."""
+    return {
+        name: section
+        for name, section in vars(config).items()
+        if isinstance(section, Frozen) and name not in config.settings.model_fields
+    }

@@ -1,0 +1,33 @@
+"""Let the forms that are registered together share their work.
+
+Prefect imports a form by its name, several times (`flows/forms.py`, `flows/study_forms.py`). No value can
+be passed through that import, so a context variable holds what the forms share.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Any, TypeVar, cast
+
+Made = TypeVar("Made")
+_made: ContextVar[dict[str, Any]] = ContextVar("made")
+
+
+@contextmanager
+def sharing_work() -> Iterator[None]:
+    """During the block, make each form once, and import each model once for all forms."""
+    token = _made.set({})
+    try:
+        yield
+    finally:
+        _made.reset(token)
+
+
+def shared(name: str, make: Callable[[], Made]) -> Made:
+    """Return what was made under this name in the enclosing `sharing_work`, or else make it."""
+    made = _made.get({})
+    if name not in made:
+        made[name] = make()
+    return cast("Made", made[name])

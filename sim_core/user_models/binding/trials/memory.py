@@ -1,0 +1,26 @@
+"""What the trials of a model have shown while one experiment is planned."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, field
+from typing import Any, TypeVar, cast
+
+from quorumlab.sim_core.user_models.settings.binding import FirstLook
+
+Found = TypeVar("Found")
+
+
+@dataclass
+class Trials:
+    """The findings of trials, so that the points of an experiment share each trial."""
+
+    first_looks: dict[tuple[str, str], dict[str, FirstLook]] = field(default_factory=dict)
+    """For each code hash and name of a program, the trials of the model in their order."""
+    _others: dict[Hashable, Any] = field(default_factory=dict)
+
+    def once(self, key: Hashable, find: Callable[[], Found]) -> Found:
+        """Return what `find` returned the first time that this key was asked for."""
+        if key not in self._others:
+            self._others[key] = find()
+        return cast("Found", self._others[key])
