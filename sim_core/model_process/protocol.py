@@ -55,6 +55,18 @@ MAX_TEXT_BYTES = 16 * 2**20
 """Most that is read of printed text or of a result file."""
 FIRST_CHECKPOINT_SECONDS = 10.0
 """Unless the user sets an interval, the least time before a run's first checkpoint, and between two."""
+OF_CELLS = "_from_cells"
+"""Ends the name of a module that was written from a notebook or a script."""
+IN_DOUBT = "# The model has been called before, so a run fails if it changes one of these:"
+"""Begins the second line of such a module, if it has variables in doubt (`kinds/copied_variables`)."""
+LEFT_STATE = (
+    "the model was called before this experiment, and changes {}. Every run would start with what "
+    "that call has left there"
+)
+RESET_STATE = (
+    "Give each its first value again before the experiment, by running again the lines that create "
+    "it or with .clear(). Or create it inside the model"
+)
 
 
 class Unusable(Exception):

@@ -44,8 +44,6 @@ SQLITE = frozenset({".db", ".sqlite", ".sqlite3", ".gpkg"})
 """While a program has such a file open, its latest changes may be in a log beside it."""
 NO_LOG = (MISSING, hashlib.sha256().hexdigest())
 CACHES = frozenset({"__pycache__", ".ipynb_checkpoints"})
-OF_CELLS = "_from_cells"
-"""Ends the name of a module that was written from a notebook's cells."""
 TEMPORARY = ".quorumlab-"
 """Beginning of the name of an output that is being written."""
 TOOL_FOLDERS = frozenset(

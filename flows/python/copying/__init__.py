@@ -14,7 +14,10 @@ there is a file `grow_from_cells.py` with `grow` and `RATE = 0.3`. From then on,
 ordinary model. Identifiers in this package use *carry* for this copying, as in `CannotCarry`. They
 use *cells* for any source code of `__main__`, so a script is treated as a single cell.
 
-A model from a script is copied only if importing the script would give a different model.
+A model from a script is copied only if importing the script would give a different model. Where both
+are possible, the import is the safer way. A copy holds whatever a trial call of the model has left in
+its variables, and lacks whatever the top level has done to a library, and neither can always be found.
+`BEYOND_A_COPY` in `tests/support/model_oracle/guarded.py` has examples.
 
 1. `ways.py` chooses between copying and importing. `imported_script.py` and `repeatable.py`
    determine whether a script can be imported, and `earlier_runs.py` determines whether the stored
@@ -29,8 +32,7 @@ A model from a script is copied only if importing the script would give a differ
    other modules.
 5. `draft.py` executes each statement as soon as it is added to the model file, and `outline.py`
    compares the copy with the original. If they differ, the model is rejected.
-6. `lost_changes.py` finds changes to other modules that the model file does not
-   reproduce. `left_state.py` finds state that an earlier call of the model has left in the
-   copied variables. Both lead to `refusals.py`. `lookups.py` contains helper functions for all modules that analyse source
-   code.
+6. `lost_changes.py` finds changes to other modules that the model file does not reproduce.
+   `left_state.py` finds state that an earlier call of the model has left in the copied variables.
+   Both read source code, with `tracing.py` and `lookups.py`, and lead to `refusals.py`.
 """

@@ -91,6 +91,16 @@ class Cells:
             else name
         )
 
+    def imported_by(self, node: ast.AST) -> list[str]:
+        """Return the loaded modules that a statement imports."""
+        names = []
+        if isinstance(node, ast.Import):
+            names = [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom):
+            origin = self.origin_of(node)
+            names = [origin, *(f"{origin}.{alias.name}" for alias in node.names)]
+        return [name for name in names if name in sys.modules]
+
     def has_defined(self, value: object) -> bool:
         """Return whether a value is a function or class that was defined in a cell."""
         if isinstance(value, FunctionType):

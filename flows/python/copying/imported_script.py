@@ -38,7 +38,6 @@ import psutil
 
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.copying.definitions import globals_in
-from quorumlab.flows.python.copying.left_state import is_changed_by
 from quorumlab.flows.python.copying.lookups import (
     is_of_own_module,
     module_of,
@@ -59,6 +58,7 @@ from quorumlab.flows.python.copying.repeatable import (
 )
 from quorumlab.flows.python.copying.script import Script, statements_in
 from quorumlab.flows.python.copying.set_up import IMMUTABLE, ONLY_MESSAGES, SetUp
+from quorumlab.flows.python.copying.tracing import is_changed_by
 from quorumlab.flows.python.imported.sources import (
     DEFINITIONS,
     FUNCTIONS,
@@ -540,14 +540,8 @@ class ImportedScript:
 
     def _imported_in(self, nodes: Iterable[ast.AST]) -> list[ModuleType]:
         """Return the user's modules that the nodes import."""
-        names = set[str]()
-        for node in nodes:
-            if isinstance(node, ast.Import):
-                names.update(alias.name for alias in node.names)
-            elif isinstance(node, ast.ImportFrom):
-                origin = self.cells.origin_of(node)
-                names.update([origin, *(f"{origin}.{alias.name}" for alias in node.names)])
-        return list(filter(is_own, (sys.modules[name] for name in names & sys.modules.keys())))
+        names = {name for node in nodes for name in self.cells.imported_by(node)}
+        return list(filter(is_own, (sys.modules[name] for name in names)))
 
     @cached_property
     def _parts(self) -> ModuleParts:

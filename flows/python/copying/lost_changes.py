@@ -8,7 +8,9 @@ statements are searched for:
 - assignments to an attribute or item of a user's module, and calls such as `.update()` on that
   module's objects;
 - calls that are made for their side effects, such as `rates.load("b.yaml")`, if the function's
-  source modifies a global variable or `self`.
+  source modifies a global variable or `self`;
+- for a copied model, any other statement that sets a value which the model only reads, such as
+  `table = rates.load("b.yaml")`, or a class whose base registers it (`inputs_changed`).
 
 A statement may also modify a module's object through an alias, as after `table = rates.TABLE`.
 `aliases_changed` finds these objects, and their current contents are written to the generated model
@@ -27,6 +29,7 @@ from typing import NamedTuple
 
 from quorumlab.flows.python.copying.cell_source import tree_of
 from quorumlab.flows.python.copying.cells import Cells, is_source_of
+from quorumlab.flows.python.copying.left_state import History
 from quorumlab.flows.python.copying.lookups import iterated_by, root_of, value_at
 from quorumlab.flows.python.copying.module_parts import ModuleParts
 from quorumlab.flows.python.copying.set_up import CHANGING_METHODS, SetUp
@@ -58,7 +61,7 @@ class LostChange(NamedTuple):
 
 
 class ChangedAlias(NamedTuple):
-    """A statement that modifies an object of a module through an alias."""
+    """A statement that modifies an object of a module through an alias or a call."""
 
     statement: ast.AST
     value: object
@@ -84,6 +87,28 @@ def aliases_changed(cells: Cells, parts: ModuleParts) -> list[ChangedAlias]:
     return aliases
 
 
+def inputs_changed(
+    history: History, parts: ModuleParts, modules: Iterable[ModuleType], reaching: Collection[int]
+) -> Iterator[ChangedAlias]:
+    """Yield the statements that have set a value of the user's modules which the model only reads.
+
+    Args:
+        history: The caller's statements.
+        parts: The objects of the modules.
+        modules: The user's modules that the runs import.
+        reaching: The IDs of the objects and classes that the runs get in their current state.
+    """
+    module_by_id = _module_by_id(modules)
+    for statement, change in history.changed_by_caller:
+        place = parts.place_of(change.holder)
+        module = place[0] if place else module_by_id.get(id(change.holder), "")
+        is_given = any(holder in reaching for holder, _ in change.way)
+        if isinstance(statement, ast.ClassDef):  # its copy registers itself again
+            is_given |= id(history.cells.variables.get(statement.name)) in reaching
+        if module in module_by_id.values() and not is_given and history.is_input(change):
+            yield ChangedAlias(statement, change.holder, module)
+
+
 def lost_changes(
     cells: Cells,
     modules: Iterable[ModuleType],
@@ -103,16 +128,11 @@ def lost_changes(
         passed: The objects that are passed as parameters. Changes to them do reach the runs.
         set_up: The settings that the caller has made in other modules. The model file repeats some
             of these settings.
-        aliases: The result of `aliases_changed`.
+        aliases: The results of `aliases_changed` and `inputs_changed`.
         copied: The IDs of the objects whose current contents are in the model file. Changes to them
             reach the runs too.
     """
-    module_by_id: dict[int, str] = {}
-    for source in (source for module in filter(is_own, modules) for source in sources_of(module)):
-        members = (v for v in vars(source.module).values() if not isinstance(v, ModuleType))
-        module_by_id = (
-            dict.fromkeys(map(id, [source.module, *members]), source.module.__name__) | module_by_id
-        )
+    module_by_id = _module_by_id(modules)
     last_changes: dict[str, ast.AST] = {}
     for statement in cells.executed:
         if statement in cells.ahead:
@@ -139,6 +159,17 @@ def lost_changes(
     return [
         LostChange(statement, module) for module, statement in last_changes.items()
     ] + of_libraries
+
+
+def _module_by_id(modules: Iterable[ModuleType]) -> dict[int, str]:
+    """Return the name of a user's module by the ID of the module, its namespace, or any of its values."""
+    names: dict[int, str] = {}
+    for source in (source for module in filter(is_own, modules) for source in sources_of(module)):
+        namespace = vars(source.module)
+        members = (value for value in namespace.values() if not isinstance(value, ModuleType))
+        owned = map(id, [source.module, namespace, *members])
+        names = dict.fromkeys(owned, source.module.__name__) | names
+    return names
 
 
 def _setters_in(statement: ast.AST, cells: Cells) -> Iterator[ast.expr]:

@@ -48,21 +48,26 @@ from quorumlab.flows.archive.contents.privacy import is_secret
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.copying.definitions import Definitions, refusing
 from quorumlab.flows.python.copying.draft import Draft
-from quorumlab.flows.python.copying.left_state import Change, LeftState, left_state
-from quorumlab.flows.python.copying.lost_changes import LostChange, aliases_changed, lost_changes
+from quorumlab.flows.python.copying.left_state import History
+from quorumlab.flows.python.copying.lost_changes import (
+    LostChange,
+    aliases_changed,
+    inputs_changed,
+    lost_changes,
+)
 from quorumlab.flows.python.copying.module_parts import ModuleParts
 from quorumlab.flows.python.copying.set_up import SetUp
+from quorumlab.flows.python.copying.tracing import Change
 from quorumlab.flows.python.copying.values import copying_iterators
 from quorumlab.flows.python.imported.model_objects import expect_unchanged
 from quorumlab.flows.python.imported.sources import is_own, sources_of
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_process.protocol import is_own_file
+from quorumlab.sim_core.model_process.protocol import IN_DOUBT, OF_CELLS, is_own_file
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.locks import lock, open_to_lock, unlock
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.settings.secret_values import LONG_KEY, Secrets
-from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 from quorumlab.sim_core.versions.freezing.freeze import FROM_CELLS
 
 Choices = Mapping[str, Mapping[str, object]]
@@ -187,26 +192,34 @@ def model_file(
     draft = writer.draft
     user_modules = _user_modules(writer.draft.modules)
     expect_no_secret([*draft.head, *draft.statements])
-    left = left_state(cells, model, cells.blocks) if model else LeftState([], [])
+    history = History(cells, model, cells.blocks if model else [])
+    by_calls = history.changed_by_calls
     assigned = set_up.changed_names if set_up else set()
     # These variables may differ from their files: the script has set them on purpose, or a call of
     # the model has changed them.
     changed = {
         *assigned,
-        *(key for change in left.changes for _, key in change.way if type(key) is str),
+        *(key for change in by_calls for _, key in change.way if type(key) is str),
     }
-    changed |= parts.variables_with([*writer.copied.values(), *(c.holder for c in left.changes)])
+    changed |= parts.variables_with([*writer.copied.values(), *(c.holder for c in by_calls)])
     for module in user_modules:
         expect_unchanged(sources_of(module), title, is_from_cells=True, carried=changed)
     first = [*_search_path(draft), *draft.head, *draft.imports]
+    in_doubt = history.in_doubt(vars(draft.module).keys() & cells.variables.keys(), writer.copied)
+    comment = f"{IN_DOUBT} {' '.join(in_doubt)}\n" if in_doubt else ""
+    code = draft.first_line + _join_statements(["\n".join(first) + "\n", *draft.statements])
+    defined = (key for key, (_, value) in writer.names.items() if cells.has_defined(value))
+    reaching = {*writer.copied, *defined, *map(id, passed)}
+    aliases += inputs_changed(history, parts, user_modules, reaching)
+    state = {change.label for change in history.left_state if _is_written(change, writer, assigned)}
     return ModelFile(
         path=path,
-        text=draft.first_line + _join_statements(["\n".join(first) + "\n", *draft.statements]),
+        text=comment + code,
         model=name,
         lookups=lookups,
         generators=sorted(set(writer.generators)),
         lost=lost_changes(cells, user_modules, passed, set_up, aliases, writer.copied),
-        left_state=sorted({c.label for c in left.state if _is_written(c, writer, assigned)}),
+        left_state=sorted(state),
     )
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from quorumlab.flows.python.copying.lost_changes import LostChange
 from quorumlab.flows.python.imported.model_objects import model_text
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_process.protocol import LEFT_STATE, RESET_STATE
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
@@ -23,11 +24,7 @@ GUARD = '`if __name__ == "__main__":`'
 def refusal_of_left_state(names: Sequence[str]) -> ConfigurationError:
     """Return the error for variables that an earlier call of the model has changed."""
     return ConfigurationError(
-        f"the model was called before this experiment, and changes {listed(names)}. Every run would "
-        "start with what that call has left there",
-        subjects=tuple(names),
-        advice="Give each its first value again before the experiment, by running again the lines "
-        "that create it or with .clear(). Or reset it at the start of the model",
+        LEFT_STATE.format(listed(names)), subjects=tuple(names), advice=RESET_STATE
     )
 
 

@@ -108,7 +108,7 @@ class SetUp:
                     writer.draft.add_to_head(self._texts_of(node, writer))
             else:
                 user_modules = (
-                    name for name in self._imported_by(node) if self._is_in_user_module(name)
+                    name for name in self.cells.imported_by(node) if self._is_in_user_module(name)
                 )
                 earlier_imports += [ast.Import([ast.alias(name, "_")]) for name in user_modules]
 
@@ -212,7 +212,7 @@ class SetUp:
         for node in self.cells.executed:
             if isinstance(node, ast.Expr) and "reload(" in ast.unparse(node):
                 return False
-            if any(map(self._is_in_user_module, self._imported_by(node))):
+            if any(map(self._is_in_user_module, self.cells.imported_by(node))):
                 kinds += "i"
             elif hasattr(node, "value") and re.match(rf"{re.escape(text)}\W", ast.unparse(node)):
                 kinds += "a"
@@ -287,16 +287,6 @@ class SetUp:
             if module in sys.modules and is_own(sys.modules[module])
         )
         return any(f"{name}.".startswith(f"{module}.") for module in user_modules)
-
-    def _imported_by(self, node: ast.AST) -> list[str]:
-        """Return the loaded modules that a statement imports."""
-        names = []
-        if isinstance(node, ast.Import):
-            names = [alias.name for alias in node.names]
-        elif isinstance(node, ast.ImportFrom):
-            origin = self.cells.origin_of(node)
-            names = [origin, *(f"{origin}.{alias.name}" for alias in node.names)]
-        return [name for name in names if name in sys.modules]
 
     @cached_property
     def _origins(self) -> dict[str, str]:

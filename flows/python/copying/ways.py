@@ -1,6 +1,6 @@
 """Choose how the runs get the object that is passed as `model`: by an import, or as a copy.
 
-- If the caller imported the model, the runs import it too (`../model_objects.py`).
+- If the caller imported the model, the runs import it too (`../imported/`).
 - The runs also import a model that is defined in a script, unless the code under the script's
   guard, `if __name__ == "__main__":`, changes something that the model reads
   (`imported_script.py`).
@@ -30,7 +30,7 @@ from quorumlab.flows.config.parse.names import as_name
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL, Form, Place
 from quorumlab.flows.python.copying.imported_script import ImportedScript
-from quorumlab.flows.python.copying.left_state import left_state
+from quorumlab.flows.python.copying.left_state import History
 from quorumlab.flows.python.copying.lost_changes import LostChange, lost_changes
 from quorumlab.flows.python.copying.model_file import (
     Choices,
@@ -221,7 +221,7 @@ class _ScriptWays:
             file = script.script.path.name
             raise refusal_of_guarded_code(script.program, file, script.doubts)
         # A call of the model above the guard is repeated by each import.
-        if state := left_state(script.cells, self.model, [script.top_level]).state:
+        if state := History(script.cells, self.model, [script.top_level]).left_state:
             raise refusal_of_left_state(sorted({change.label for change in state}))
         return self._making_way(way, form)
 

@@ -8,11 +8,11 @@ rejects:
 2. A module whose import would start the experiment again, because the call is not under
    `if __name__ == "__main__":`.
 3. A module that differs from its file, for example after an edit without a reload, or after
-   `shop.RATE = 2`. `imported/` finds these differences.
+   `shop.RATE = 2`. `differences.py` finds these.
 4. A module that imports another of the user's modules, if the runs would resolve that import to a
    different file.
 
-A model that is defined in `__main__` cannot be imported at all. `notebook/` writes it to a file.
+A model that is defined in `__main__` cannot be imported at all. `../copying/` writes it to a file.
 
 The object itself is not sent to the workers, because a run can only be resumed, verified or
 archived if it can be repeated from files.

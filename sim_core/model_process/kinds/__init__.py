@@ -1,6 +1,7 @@
 """The kinds of models. Each module describes its kind, and answers the requests for runs.
 
-    a function or class           python_model; recorded_defaults chooses the defaults that are stored
+    a function or class           python_model; recorded_defaults chooses the defaults that are stored,
+                                  and copied_variables watches the variables of a model from cells
     a script or notebook          python_script
     a command or other program    commands; program_lines exchanges JSON with a program
 

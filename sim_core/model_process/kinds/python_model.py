@@ -67,7 +67,15 @@ from ..libraries import library_versions, may_use_numpy
 from ..messages import Description, Request, Response
 from ..position import note_modules
 from ..programs import parts_of
-from ..protocol import PACKAGE_FOLDER, PRINTED, NeedsWrapper, Unusable, Values, format_error
+from ..protocol import (
+    OF_CELLS,
+    PACKAGE_FOLDER,
+    PRINTED,
+    NeedsWrapper,
+    Unusable,
+    Values,
+    format_error,
+)
 from ..reading.attributes import along_with_reporters
 from ..reading.categories import ONLY_CATEGORIES
 from ..reading.collections_log import watch_collectors
@@ -167,6 +175,7 @@ class PythonModel:
                 "own": list(own),
                 "is_shared": is_shared,
                 "has_own_seeds": has_own_seeds,
+                "in_doubt": self._variables_in_doubt(),
             },
             "obstacle_to_fork": obstacle,
             "starts_slowly": bool(obstacle) or not is_shared or "numba" in sys.modules,
@@ -177,6 +186,13 @@ class PythonModel:
             "libraries": library_versions(),
             "may_use_numpy": may_use_numpy(),
         }
+
+    def _variables_in_doubt(self) -> list[str]:
+        if not self.location.endswith(f"{OF_CELLS}.py"):
+            return []
+        from .copied_variables import variables_in_doubt  # other models start sooner without it
+
+        return variables_in_doubt(sys.modules[self.module_name].__file__ or "")
 
     def _has_only_a_library_drawn(self) -> bool:
         if forking.may_fork():
@@ -254,7 +270,12 @@ class PythonModel:
             if task is None:
                 counters = counters_of_mesa()
                 earlier = set(counters)
-                yield from self._run(adapter, given, request)
+                responses = self._run(adapter, given, request)
+                if in_doubt := request["known"]["in_doubt"]:
+                    from .copied_variables import expecting_no_change
+
+                    responses = expecting_no_change(responses, self.module_name, in_doubt)
+                yield from responses
                 # Mesa would keep each finished model alive, which adds up if runs share a process.
                 for model in counters.keys() - earlier:
                     del counters[model]

@@ -24,13 +24,12 @@ from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.nested import NUMBER_KEYS, REPLACE, key_text
-from quorumlab.sim_core.model_process.protocol import Values
+from quorumlab.sim_core.model_process.protocol import OF_CELLS, Values
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.parameters.checks import AS_IT_IS, Given, given_values
 from quorumlab.sim_core.user_models.parameters.signatures import names_of, nested, paths
 from quorumlab.sim_core.user_models.settings.binding import Binding
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
-from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 
 LITERAL = "ast:literal_eval"
 IN_A_FILE = "If it reads them from a file, set parameter_file=FILE, or templates=[FILE] with {{NAME}} in that file"

@@ -30,7 +30,7 @@ from quorumlab.sim_core.model_process.programs import (
     may_be_started,
     parts_of,
 )
-from quorumlab.sim_core.model_process.protocol import APPLY
+from quorumlab.sim_core.model_process.protocol import APPLY, OF_CELLS
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine.operating_system import can_fork
@@ -41,7 +41,7 @@ from quorumlab.sim_core.user_models.process.pool import adopt, described
 from quorumlab.sim_core.user_models.reuse.earlier import EARLIER
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.intervention import locations_of
-from quorumlab.sim_core.versions.fingerprints import OF_CELLS, fingerprint
+from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.freezing.freeze import Project, freeze
 from quorumlab.sim_core.versions.mentions import (
     SCRIPTS,

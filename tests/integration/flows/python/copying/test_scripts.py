@@ -112,6 +112,8 @@ IMPORTED = {
     "globals()": "N = 3\ndef f(): return globals()['N']",
     "a decorator that registers": "import rates\n@rates.rule\ndef g(): return 8\ndef f(): return rates.RULES[0]()",
 }
+COPIED = "import sys; sys.modules"
+"""A line under the guard after which the runs get a copy."""
 LOCKED = (
     "import threading\nLOCK, N, L = threading.Lock(), 1, [1]\ndef f():\n with LOCK: return N * L[0]"
 )
@@ -134,7 +136,9 @@ def script(tmp_path, monkeypatch):
         monkeypatch.syspath_prepend(Path(file).absolute().parent)
         with np.errstate(), decimal.localcontext(), warnings.catch_warnings():
             warnings.simplefilter("ignore", ResourceWarning)
-            runpy.run_path(str(Path(file).absolute()), {"sweep": sweep}, "__main__")
+            runpy.run_path(
+                str(Path(file).absolute()), {"sweep": sweep, "experiments": experiments}, "__main__"
+            )
         return experiments[-1]
 
     experiments = []
@@ -277,6 +281,35 @@ def test_edit_under_the_guard_extends_the_experiment(script, capsys):
     script(top % 1, "main()")
     assert is_imported(script(top % 2, "print('again'); main()"))
     assert "2 of 2 runs finished (1 reused)" in said(capsys)
+
+
+def test_no_run_finishes_from_what_a_pilot_call_has_left_unseen(script, capsys):
+    """The pilot call leaves the town as it was, so only the file's comment changes afterwards."""
+    top = "class P: pass\nTOWN = [P()]\nTOWN[0].n = 0\ndef f(n=1):\n max(TOWN).n += n\n return TOWN[0].n"
+    failing = f"import quorumlab; failed = quorumlab.run(*{QUICK}, model=f, replicates=2, name='e')"
+    check = "assert failed.state == 'failed' and {*failed.runs['state']} == {'failed'}"
+    again = "TOWN[0].n = 0\nsweep(f, name='e', replicates=2, expected=1)"
+    script(top, f"{COPIED}\nf(0)\n{failing}\n{check}\n{again}")
+    assert "called before this experiment, and changes TOWN. Every" in said(capsys)
+
+
+def test_pilot_call_keeps_the_runs_of_a_model_that_only_reads(script, capsys):
+    top = "import numpy as np\nA = np.ones(3)\ndef f(): return A.sum()"
+    script(top, f"{COPIED}; sweep(f, name='e', expected=3); f(); sweep(f, name='e', replicates=2)")
+    assert "2 of 2 runs finished (1 reused)" in said(capsys)
+
+
+def test_run_that_resumes_from_a_warm_up_has_changed_nothing(script):
+    top = """
+        import pandas as pd
+        T = pd.DataFrame({"a": [1, 2], "b": ["x", "y"]})
+        class f:
+            def __init__(self): self.tax, self.result = 0, 0
+            def step(self): self.result += int(T.a.sum()) + self.tax
+    """
+    call = f"quorumlab.run(*{QUICK}, 'checkpoint.every=2', model=f, replicates=1, steps=5, intervention=change)"
+    guarded = f"{COPIED}; import quorumlab; f().step(); change = dict(step=4, tax=[1, 2, 3])\nexperiments.append({call})"
+    assert list(script(dedent(top), guarded).runs["result"]) == [16, 17, 18]
 
 
 def test_two_programs_take_turns_at_one_file(tmp_path, monkeypatch):

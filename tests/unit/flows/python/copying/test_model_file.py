@@ -13,6 +13,7 @@ from traitlets.config import Config
 from quorumlab import UserError
 from quorumlab.flows.python.arguments.overrides import Arguments
 from quorumlab.flows.python.copying.model_file import model_file
+from quorumlab.sim_core.versions.fingerprints import meaning_of
 
 NOTEBOOKS = {
     "comprehension over lines": [
@@ -172,7 +173,9 @@ def test_file_gives_what_the_cells_give(notebook, name):
 @pytest.mark.parametrize("name", ["data", "query", "mesa", "global generators", "decorators"])
 def test_other_cells_do_not_change_the_file(notebook, name):
     before = model_file("f", notebook(*NOTEBOOKS[name]), {}).text
-    assert model_file("f", notebook("import json; unread = 1; f()"), {}).text == before
+    assert model_file("f", notebook("import json; unread = 1"), {}).text == before
+    after_a_call = model_file("f", notebook("f()"), {}).text
+    assert meaning_of("f.py", after_a_call.encode()) == meaning_of("f.py", before.encode())
 
 
 @pytest.mark.parametrize("words", REFUSED)

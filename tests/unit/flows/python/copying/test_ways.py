@@ -12,7 +12,9 @@ import runpy
 import sys
 from pathlib import Path
 from textwrap import indent
+from types import SimpleNamespace
 from typing import NamedTuple
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -20,6 +22,11 @@ import pytest
 from quorumlab.flows.python.arguments.overrides import Arguments
 from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.model_process.kinds.copied_variables import (
+    expecting_no_change,
+    variables_in_doubt,
+)
+from quorumlab.sim_core.model_process.protocol import Unusable
 from tests.support.commands.projects import write
 from tests.unit.flows.python.copying.test_model_file import notebook  # noqa: F401 - a fixture
 
@@ -53,6 +60,20 @@ MODULES = {
             global CURRENT
             CURRENT = ward
         def noise(): return random.random()
+        def chosen(ward):
+            use(ward)
+            return ward
+        class Stop:
+            every = []
+            def __init__(self): self.every.append(self)
+        class Rule:
+            known = {}
+            def __init_subclass__(cls): cls.known[cls.__name__] = cls
+        CACHE = {}
+        def cached(n):
+            if n not in CACHE:
+                CACHE[n] = 2 * n
+            return CACHE[n]
     """,
     "engine": """
         import config
@@ -109,6 +130,9 @@ STATES = {
     "memo": "def f(memo=[]):\n memo.append(1)\n return len(memo)",
     "seen": "import config\nseen = config.LOG['seen']\ndef f():\n seen.append(1)\n return len(seen)",
     "LOG": "import config\nlog = config.LOG\ndef f(): return log and config.see()",
+    "jobs": "jobs = [7]\ndef work(queue):\n n = 0\n while queue: n += queue.pop() // 7\n return n\ndef f(): return work(jobs)",
+    "NET": "NET = None\ndef f(n=1):\n global NET\n is_new = NET is None\n if is_new: NET = [n]\n return is_new + 0",
+    "arrivals": "arrivals = iter([1])\ndef f(): return sum(arrivals)",
 }
 """Models that return 1 at their first call, by the variable that holds their state."""
 WITHOUT_STATE = {
@@ -121,9 +145,35 @@ WITHOUT_STATE = {
     "overwritten": "P = {'a': 0, 'b': 0}\ndef f():\n P['a'] = 1\n return sum(P.values())",
     "own copy": "P = {'a': 0}\ndef f():\n own = dict(P)\n own['a'] += 1\n return own['a']",
     "of instances": "class A:\n L = []\n def __init__(self):\n  self.L = []\n  self.L.append(1)\ndef f(): return len(A().L)",
+    "prints": "import sys\ndef f(): return print(file=sys.stderr) or 1",
     "imported anew": "import config\ndef f(): return config.count() * config.see()",
     "generator that is seeded": "import random\nrng = random.Random()\ndef f():\n rng.seed(1)\n return rng.randint(1, 1)",
 }
+HIDDEN_STATES = {
+    "TOWN": "import random\nTOWN = [{'n': 0}]\ndef f():\n random.choice(TOWN)['n'] += 1\n return TOWN[0]['n']",
+    "g.town": "class P: n = 0\nclass g: town = [P()]\ndef f():\n p = max(g.town)\n p.n += 1\n return p.n",
+    "f.__defaults__": "def f(town=[[]]):\n min(town).append(1)\n return len(town[0])",
+    "A": "import numpy as np\nA = np.zeros(1)\ndef f(): return np.add(A, 1, out=A)[0]",
+    "T": "import pandas as pd\nT = pd.DataFrame({'a': [0], 'b': ['x']})\ndef f():\n t = max([T])\n t['a'] += 1\n return T.a[0]",
+    "G": "import networkx as nx\nG = nx.path_graph(1)\ndef f():\n for _, d in G.nodes(data=True): d['n'] = d.get('n', 0) + 1\n return d['n']",
+    "DESKS": "import config\nDESKS = [config.Desk(0)]\ndef f():\n max(DESKS).n += 1\n return DESKS[0].n",
+}
+"""Like `STATES`, but only a run shows the change."""
+ONLY_READ = {
+    "table": "import pandas as pd\nT = pd.DataFrame({'a': [1, 2], 'b': ['x', 'y'], 'd': pd.date_range('2020', periods=2)})\ndef f(): return T.describe(), T.values, T.set_index('d').loc['2020'], T.groupby('b').a.sum()['x']",
+    "series of dates": "import pandas as pd\nS = pd.Series([1, 2], pd.date_range('2020', periods=2))\ndef f(): return S.index.freq, S.index.is_unique, S.resample('2D').sum(), S.loc['2020-01-01']",
+    "graph": "import networkx as nx\nG = nx.path_graph(3)\ndef f(): return G.degree[1], list(G.edges), G.nodes[0], G.adj, nx.shortest_path_length(G, 0, 1)",
+    "matrix": "import scipy.sparse\nM = scipy.sparse.csr_array([[0, 1]])\ndef f(): return M @ M.T, M.sum()",
+    "distribution": "import scipy.stats\nD = {'a': scipy.stats.randint(1, 2)}\ndef f(): return (D['a'].rvs(),)",
+    "generators": "import random, numpy as np\nR = [random.Random(), np.random.default_rng()]\ndef f(): return R[1].random(), R[0].randint(1, 1)",
+    "copied first": "import copy, random\nT = [{'n': 0}]\ndef f():\n p = random.choice(copy.deepcopy(T))\n p['n'] += 1\n return (p['n'],)",
+    "cached property": "import functools\nclass C:\n @functools.cached_property\n def n(self): return 1\nCS = [C()]\ndef f(): return (max(CS).n,)",
+    "descriptor": "class D:\n def __init__(self): self.notes = [1]\n def __get__(self, owner, kind): return owner.m\nclass C: m = 1\nC.n = D()\ndef f(): return (C().n,)",
+    "table of lists": "import pandas as pd\nT = pd.DataFrame({'a': [[1], [2, 3]]})\ndef f(): return T.a[0]",
+    "arrays": "import numpy as np\nA = [np.ma.ones(2), np.eye(2).T, np.array(['a', None])]\ndef f(): return A[0].mask, A[0].sum(), A[1] @ A[1], A[2].tolist(), A[1][0, 0]",
+    "circle": "a = [1]; a.append({'a': a})\ndef f(): return (a[1]['a'][0],)",
+}
+"""Models that leave their data as it is. The last item that each returns is 1."""
 CARRY = "import sys; sys.modules"
 """A line under the guard that forces a script to be carried."""
 
@@ -140,8 +190,14 @@ def sweep(model):
     program = next(word for word in words if word.startswith("program="))
     file = Path(program.removeprefix("program=").strip("'\"").rpartition(":")[0])
     callers = {name: sys.modules.pop(name) for name in MODULES.keys() & sys.modules.keys()}
-    result = runpy.run_path(str(file))["f"]()
-    sys.modules.update(callers)
+    module = SimpleNamespace(**runpy.run_path(str(file), run_name=file.stem))
+    try:
+        with patch.dict(sys.modules, {file.stem: module}):
+            responses = ({"done": module.f()} for _ in range(1))
+            (last,) = expecting_no_change(responses, file.stem, variables_in_doubt(str(file)))
+    finally:
+        sys.modules.update(callers)
+    result = last["done"]
     is_imported = file.name == "study.py" or ABOUT_TOP_LEVEL in file.read_text()
     return Swept(result, is_imported, given.warnings)
 
@@ -235,9 +291,28 @@ def test_part_of_a_library_stays_that_part(notebook, monkeypatch):  # noqa: F811
     assert sweep(model).result == 7
 
 
-@pytest.mark.parametrize("name", STATES)
+@pytest.mark.parametrize("name", STATES | HIDDEN_STATES)
 def test_pilot_call_leaves_nothing_in_an_imported_script(name):
-    assert script(STATES[name], "print(f())")[0] == (1, True, [])
+    assert script((STATES | HIDDEN_STATES)[name], "print(f())")[0] == (1, True, [])
+
+
+@pytest.mark.parametrize("name", HIDDEN_STATES)
+def test_run_fails_if_it_changes_what_a_pilot_call_may_have_changed(notebook, name):  # noqa: F811
+    top = HIDDEN_STATES[name]
+    refusal = f"called before.* changes {name}. Every.*running again the lines"
+    assert script(top, CARRY)[0] == (1, False, [])
+    with pytest.raises(Unusable, match=refusal):
+        script(top, f"f(); {CARRY}")
+    with pytest.raises(Unusable, match=refusal):
+        sweep(notebook(top, "f()"))
+    assert sweep(notebook(top)) == (1, False, [])
+
+
+@pytest.mark.parametrize("name", ONLY_READ)
+def test_reading_data_after_a_pilot_call_is_no_change(name):
+    swept, _ = script(ONLY_READ[name], f"f(); {CARRY}")
+    assert (swept.result[-1], swept.is_imported) == (1, False)
+    assert variables_in_doubt("f_from_cells.py")
 
 
 @pytest.mark.parametrize("name", STATES)
@@ -446,6 +521,34 @@ def test_generator_at_the_top_does_not_make_all_runs_equal(made):
 def test_script_that_cannot_be_carried_is_imported(top):
     swept, by_hand = script(top)
     assert swept == (by_hand, True, [])
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        "import config\nN = config.cached(2)\ndef f(): return N + config.cached(3)",
+        "import config\nclass Mine(config.Rule): pass\ndef f(): return Mine.__name__, list(config.Rule.known)",
+        "import random\nN = random.random()\ndef f(): return eval('1') + N",
+    ],
+)
+def test_copy_is_complete(top):
+    swept, by_hand = script(top, CARRY)
+    assert swept == (by_hand, False, [])
+
+
+@pytest.mark.parametrize(
+    ("line", "read"),
+    [
+        ("ward = config.chosen(6)", "config.CURRENT"),
+        ("first = config.Stop()", "len(config.Stop.every)"),
+        ("class Mine(config.Rule): pass", "len(config.Rule.known)"),
+    ],
+)
+def test_input_that_a_cell_has_set_in_passing_is_refused_until_a_reload(notebook, line, read):  # noqa: F811
+    model = notebook("import config", f"def f(): return {read}", line)
+    with pytest.raises(UserError, match=f"`{re.escape(line[:10])}.*would not reach the runs"):
+        sweep(model)
+    assert not sweep(notebook("import importlib; importlib.reload(config)")).result
 
 
 def test_lines_below_the_guard_are_not_imported():
