@@ -4,7 +4,8 @@ By hand, the same script runs in a plain interpreter, where `sweep` is a loop ov
 Each call of that loop is made in a fork, because runs do not see each other's changes.
 
 A script may try its model once before the sweep, which is a *pilot call*. The runs must then give the
-numbers of the script without that call, or else a warning must name the variable that holds its state.
+numbers of the script without that call. If the runs get a copy of the script's values, a refusal or a
+failed run may instead name the variable that holds the state.
 """
 
 import decimal
@@ -57,6 +58,7 @@ def total():
 """
 HEAD = """\
 import collections, dataclasses, decimal, functools, itertools, json, os, pathlib, random, sys, threading
+import mimetypes
 import numpy as np
 import oracle_helper
 """
@@ -148,9 +150,23 @@ STATES = [
     Variable("V = itertools.count()", "next(V)", ()),
     Variable("V = oracle_helper.LOG['seen']", "len(V)", (), "V.append(size)"),
     Variable("", "oracle_helper.count()", ()),
+    Variable("V = [{'n': 0}]", "V[0]['n']", (), "max(V)['n'] += size"),
+    Variable("V = np.zeros(2)", "V.sum()", (), "np.add(V, size, out=V)"),
+    Variable("V = [1, 2]", "sum(V.pop() for _ in V[:])", ()),
     Variable("V = []", "len(V)", (), "V.clear(); V.append(size)"),
 ]
 """What a pilot call changes. The last one is reset by the model."""
+BEYOND_A_COPY = [
+    Variable("V = iter([1, 2])", "sum(V)", ()),
+    Variable("V = np.zeros(2)", "V.sum()", (), "np.maximum(V, size, out=V)"),
+    Variable("V = [{'n': 0}]", "V[0]['n']", (), "min(V)['n'] = max(size, V[0]['n'])"),
+    Variable("mimetypes.add_type('a/b', '.V')", "'.V' in mimetypes.types_map", ()),
+]
+"""What only another execution of the top level gets right, so these occur only if the guard changes nothing.
+
+A pilot call changes the first three, and a later call leaves them as they are, so no run shows the change.
+The last one changes a library, and no variable of the script.
+"""
 PILOT = "tried = model(size=5); getattr(tried, 'step', int)()"
 UNSTORABLE = Variable("V = threading.Lock()", "V.locked()", ())
 MODELS = (
@@ -174,6 +190,11 @@ def script_of(seed):
     more = random.Random(f"state {seed}")
     states = more.sample(STATES, more.choice((0, 1, 2)))
     chosen += states + more.sample(ALIASES, more.choice((0, 1, 2)))
+    plain = random.Random(f"plain {seed}")
+    is_plain = plain.random() < 0.25
+    if is_plain:
+        chosen = [v._replace(changes=()) for v in chosen if "argv" not in v.start]
+        chosen += plain.sample(BEYOND_A_COPY, plain.choice((0, 1, 1)))
     named = {f"v{n}": variable for n, variable in enumerate(chosen)}
 
     def filled(text, name):
@@ -203,15 +224,17 @@ def script_of(seed):
     calls = [
         line for _ in range(rng.choice((1, 1, 2))) for line in (*changes(share), "sweep(model)")
     ]
-    pilots = [PILOT] if more.random() < (0.8 if states else 0.2) else []
+    pilots = [PILOT] if more.random() < (0.8 if states or is_plain else 0.2) else []
     body, place = "\n".join([*pilots, *calls]), rng.choice(("guard", "guard", "main", "top"))
+    if is_plain:
+        place = "guard"
     if place == "main":
         top.append(f"def main():\n    global {', '.join(named)}\n{indent(body, '    ')}")
         body = "main()"
     ending = body if place == "top" else f'if __name__ == "__main__":\n{indent(body, "    ")}'
     is_left_alone = place == "guard" and {*calls} == {"sweep(model)"} and "argv" not in "".join(top)
     text = "\n".join([*top, ending]) + "\n"
-    # A change of `os.environ` at the top has the script carried too.
+    # A change of `os.environ` at the top has the script copied too.
     is_imported = is_left_alone and not changes_at_top
     return text, UNSTORABLE in chosen and not is_left_alone, bool(pilots) and not is_imported
 
@@ -247,7 +270,11 @@ def differences(seed, project):
     def sweep(model):
         steps = STEPS if isinstance(model, type) else None
         done = quorumlab.run(
-            *QUICK, model=model, parameters={"size": SIZES, "seed": SEEDS}, steps=steps
+            *QUICK,
+            model=model,
+            parameters={"size": SIZES, "seed": SEEDS},
+            steps=steps,
+            raise_on_failure=True,
         )
         found.append(done.runs.to_dict("records"))
 
@@ -261,7 +288,7 @@ def differences(seed, project):
     ):
         try:
             runpy.run_path(str(project / "study.py"), {"sweep": sweep}, "__main__")
-        except quorumlab.UserError as error:
+        except (quorumlab.UserError, quorumlab.RunFailed) as error:
             is_of_state = may_have_state and re.search(LEFT_STATE, str(error))
             if not (may_be_refused or is_of_state):
                 return [Difference("script refused", f"{error}\n{text}")]

@@ -31,7 +31,7 @@ from tests.support.model_oracle.projects import build
 from tests.support.model_oracle.sources import sources
 from tests.support.model_oracle.through_quorumlab import Commands
 
-PARTS = ("stories", "interventions", "seeds", "fixed", "views", "leftovers", "variables")
+PARTS = ("stories", "interventions", "seeds", "fixed", "views", "leftovers", "variables", "scripts")
 """Without the stories, the others are drawn for every seed."""
 MAX_SHOWN = 2
 """Differences that are shown for each rule."""
@@ -66,13 +66,12 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
                 differences += interventions.intervention_differences(seed, project)
             if "stories" in parts and seed % ONE_IN == 0:
                 differences += collecting_differences(seed, folder / "collecting" / "project")
-            if "stories" in parts and seed % guarded.ONE_IN == 1:
-                differences += guarded.differences(seed, folder / "guarded" / "project")
             others = ("seeds", nested_seeds, 3), ("views", views, 4), ("leftovers", leftovers, 0)
             for part, drawn, remainder in (
                 *others,
                 ("variables", variables, 1),
                 ("fixed", fixed_seeds, 2),
+                ("scripts", guarded, 1),
             ):
                 if part in parts and (seed % drawn.ONE_IN == remainder or "stories" not in parts):
                     differences += drawn.differences(seed, folder / part / "project")

@@ -35,7 +35,8 @@ MARKS = {LEAVES_GZIP_OPEN: pytest.mark.old_python_too}
 @pytest.mark.nightly_except("1", "2", "3", "4", "47")
 @pytest.mark.parametrize("seed", [pytest.param(seed, marks=MARKS.get(seed, ())) for seed in SEEDS])
 def test_generated_model_gives_what_it_gives_by_hand_and_no_file_is_harmed(seed, tmp_path):
-    verdict = try_model(seed, tmp_path, keep=True, parts=["stories"])  # see test_interventions.py
+    # The interventions are in test_interventions.py.
+    verdict = try_model(seed, tmp_path, keep=True, parts=["stories", "scripts"])
     if verdict.differences:
         pytest.fail(f"{verdict}\nmake oracle MODELS=1 SEED={seed}", pytrace=False)
 
