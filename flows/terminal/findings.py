@@ -12,8 +12,8 @@ from rich.table import Table
 from rich.text import Text
 
 from quorumlab.flows.terminal.tables import STYLES, at_a_glance, fitting_parts
+from quorumlab.sim_core.answers.comparisons.tables import MARKS
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.answers.of_points import MARKS
 from quorumlab.sim_core.answers.statements import CAUTION, Statement
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.text.escaping import for_terminal
@@ -53,7 +53,7 @@ def in_short(found: Findings) -> Findings:
     table = None if is_short or found.shapes is None else found.shapes()
     if table is None:
         return found
-    in_table = {row.name for row in table.rows[1:]}
+    in_table = table.columns[0].values[1:]
     kept = [s for s in statements if s.metric not in in_table or s.cautions or s.points]
     return replace(found, answer=replace(found.answer, statements=tuple(kept)), glance=table)
 
@@ -98,7 +98,7 @@ def show_findings(
             above.append(_render_bullets(statements, console))
         table_lines = (room or SCREEN_LINES - 4) - _height([*above, *below], console)
         tables: list[RenderableType] = []
-        if glance and glance.rows:
+        if glance and glance.n_rows:
             tables = [
                 "",
                 at_a_glance(glance, console, min(MOST_LINES, max(FEWEST_LINES, table_lines - 2))),
@@ -159,7 +159,7 @@ def _render_table(
         if n_lines is not None and _height([*shown, part], console) > max(
             n_lines, 2 * FEWEST_LINES
         ):
-            rest = "Its other columns are" if number else f"Its {len(table.rows):,} rows are"
+            rest = "Its other columns are" if number else f"Its {table.n_rows:,} rows are"
             return [*shown, Text(f"{rest} in the result files.", "dim")]
         shown += ["", part] if number else [part]
     return [*shown, for_terminal(table.note, "dim")] if table.note else shown

@@ -327,7 +327,7 @@ class Terminal(ProgressListener):
         command that lists the changes.
         """
         tables = found.tables(PLAIN)
-        is_few = bool(tables) and len(tables[0].rows) <= MAX_CHANGES
+        is_few = bool(tables) and tables[0].n_rows <= MAX_CHANGES
         notes = list(found.answer.notes)
         notes += [
             f"{s.text} {command_in_shell(session, *s.command)}"

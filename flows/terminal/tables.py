@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from itertools import zip_longest
 
-from rich.console import Console, Group
+from rich.console import Console, Group, JustifyMethod
 from rich.table import Table
 from rich.text import Text
 
-from quorumlab.sim_core.answers.tables import ReportTable
+from quorumlab.sim_core.answers.tables import FAILED, ReportTable
 from quorumlab.sim_core.text.escaping import for_terminal
 
 MAX_COLUMNS = 20
@@ -48,7 +49,7 @@ def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
     column_indices = list(range(len(table.heads) - 1))
     while column_indices:
         for n in range(len(column_indices), 0, -1):
-            part = _render(table.columns(column_indices[:n]), console)
+            part = _render(table.with_columns(column_indices[:n]), console)
             if _fits(part, console):
                 break
         yield part
@@ -58,7 +59,9 @@ def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
 def _drop_optional_columns(table: ReportTable, console: Console) -> ReportTable:
     for unwanted in table.optional:
         if not _fits(_render(table, console), console):
-            table = table.columns([k for k, head in enumerate(table.heads[1:]) if head != unwanted])
+            table = table.with_columns(
+                [k for k, head in enumerate(table.heads[1:]) if head != unwanted]
+            )
     return table
 
 
@@ -69,36 +72,34 @@ def _fits(table: Table, console: Console) -> bool:
 
 def _render(table: ReportTable, console: Console) -> Table:
     rendered = Table(box=None, pad_edge=False, padding=0 if table.is_map else (0, 1))
-    rendered.add_column(for_terminal(table.heads[0]), overflow="fold", no_wrap=table.has_words)
+    rendered.add_column(for_terminal(table.heads[0]), overflow="fold", no_wrap=table.is_text)
     if table.is_map:
         return _add_shaded_cells(rendered, table)
-    for head in table.heads[1:]:
-        is_text = table.has_words or head in ("", "verdict")
-        rendered.add_column(
-            for_terminal(head), justify="left" if is_text else "right", overflow="fold"
-        )
+    for column in table.columns[1:]:
+        side: JustifyMethod = "left" if column.is_text else "right"
+        rendered.add_column(for_terminal(column.head), justify=side, overflow="fold")
     block = "#" if console.options.ascii_only else "█"
-    for row in table.rows:
-        *cells, last = (for_terminal(cell.replace("█", block)) for cell in (row.name, *row.cells))
-        last.stylize(STYLES.get(row.css_class, ""))
+    for row, style in zip_longest(table.cells, table.styles, fillvalue=""):
+        *cells, last = (for_terminal(cell.replace("█", block)) for cell in row)
+        last.stylize(STYLES.get(style, ""))
         rendered.add_row(*cells, last)
     return rendered
 
 
 def _add_shaded_cells(rendered: Table, table: ReportTable) -> Table:
-    half_values = [value / 2 for row in table.rows for value in row.values if not math.isnan(value)]
+    half_values = [value / 2 for row in table.means for value in row if not math.isnan(value)]
     low = min(half_values, default=0.0)
     high = max(half_values, default=0.0)
 
     def cell(text: str, value: float = math.nan) -> Text:
         if math.isnan(value) or low == high:
-            return for_terminal(f"  {text}", "red" if text == "failed" else "")
+            return for_terminal(f"  {text}", "red" if text == FAILED else "")
         return for_terminal(
             f"  {text}", SHADES[round((len(SHADES) - 1) * (value / 2 - low) / (high - low))]
         )
 
     for head in table.heads[1:]:
         rendered.add_column(cell(head), justify="right", overflow="fold")
-    for row in table.rows:
-        rendered.add_row(for_terminal(f"{row.name} "), *map(cell, row.cells, row.values))
+    for (name, *texts), means in zip(table.cells, table.means, strict=True):
+        rendered.add_row(for_terminal(f"{name} "), *map(cell, texts, means))
     return rendered

@@ -29,8 +29,8 @@ from quorumlab.sim_core.answers.comparisons.cautions import (
     caveats_of,
     on_few_replicates,
 )
+from quorumlab.sim_core.answers.comparisons.legends import pairs_in_words
 from quorumlab.sim_core.answers.comparisons.rankings import of_ranking
-from quorumlab.sim_core.answers.comparisons.tables import pairs_in_words
 from quorumlab.sim_core.answers.comparisons.tradeoffs import of_tradeoff
 from quorumlab.sim_core.answers.comparisons.verdicts import (
     AT_LAST_STEP,

@@ -10,8 +10,8 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.answers.comparisons.cautions import worded
+from quorumlab.sim_core.answers.comparisons.legends import why_left_out
 from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
-from quorumlab.sim_core.answers.comparisons.tables import why_left_out
 from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.further import subject_of
 from quorumlab.sim_core.inference.findings import Report

@@ -1,8 +1,8 @@
 """The findings of a study. A method creates them, and no output depends on a method.
 
 That works because the fields name forms of output, and not kinds of result. There is no field for a
-posterior or for Sobol' indices. A method turns those into sentences (`answer`), cells of text
-(`tables`), charts, files (`documents`) and numbers for MLflow (`metrics`). Its own objects travel in
+posterior or for Sobol' indices. A method turns those into sentences (`answer`), columns of
+numbers (`tables`), charts, files (`documents`) and numbers for MLflow (`metrics`). Its own objects travel in
 `analyses`, for Python. Only `comparison` has a type of its own, since several methods compare points.
 
 Outputs differ in their space, and only the method knows which results matter most. So the method

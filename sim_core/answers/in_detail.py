@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.answers.comparisons.tables import explanations, left_out_in_words
+from quorumlab.sim_core.answers.comparisons.legends import explanations, left_out_in_words
+from quorumlab.sim_core.answers.comparisons.tables import (
+    comparison_tables,
+    percentile_tables,
+    ranking_table,
+)
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import PLAIN
-from quorumlab.sim_core.answers.of_points import comparisons_of, percentile_tables, ranking_table
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.text.formatting import percent
@@ -42,7 +46,7 @@ def in_detail(found: Findings) -> Findings:
 def _of_verdicts(report: Report) -> tuple[list[ReportTable], Sequence[str]]:
     rest = report.beside_rankings
     if rest.comparisons and (rest is report.verdicts or not report.rankings):
-        return list(map(_with_size_in_title, comparisons_of(report, PLAIN))), explanations(report)
+        return comparison_tables(report, PLAIN, is_compact=True), explanations(report)
     if len(report.rankings) == 1 and not rest.comparisons:
         level = percent(1 - report.question.alpha)
         table = ranking_table(report.rankings[0], PLAIN, MAX_RANKS)
@@ -51,10 +55,3 @@ def _of_verdicts(report: Report) -> tuple[list[ReportTable], Sequence[str]]:
     if report.rankings:
         return [], ["To see a whole ranking, pass one --metric.", FOR_VERDICTS]
     return [], []
-
-
-def _with_size_in_title(table: ReportTable) -> ReportTable:
-    size, *others = {row.cells[0] for row in table.rows}
-    if others:
-        return table
-    return table.columns(range(1, len(table.heads) - 1))._replace(title=f"{table.title} ({size})")

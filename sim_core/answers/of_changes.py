@@ -11,9 +11,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from quorumlab.sim_core.answers.comparisons.cautions import worded
-from quorumlab.sim_core.answers.comparisons.tables import verdict_in_a_word
+from quorumlab.sim_core.answers.comparisons.tables import styles_of, verdict_in_a_word
 from quorumlab.sim_core.answers.comparisons.verdicts import (
     amount_of,
     figures_of_finding,
@@ -22,9 +23,9 @@ from quorumlab.sim_core.answers.comparisons.verdicts import (
 )
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import PLAIN, Names
-from quorumlab.sim_core.answers.of_points import FEW_ROWS, MARKS
+from quorumlab.sim_core.answers.of_points import FEW_ROWS
 from quorumlab.sim_core.answers.statements import Answer, Statement
-from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
 from quorumlab.sim_core.inference.changes.regression import (
     Regression,
     defined,
@@ -370,32 +371,33 @@ def _gaps(regression: Regression, before: Runs, after: Runs, names: Names) -> It
 
 
 def _tables(moved: Sequence[Comparison], n_rows: int, names: Names) -> list[ReportTable]:
+    shown = most_significant(moved, n_rows)
+    if not shown:
+        return []
     worse = {comparison.metric for comparison in moved if is_worse(comparison)}
-    rows = [
-        Row(
-            names.point(comparison.point),
-            [
-                names.result(comparison.metric),
-                *_means(comparison),
-                amount_of(comparison),
-                _evidence(comparison),
-                _word(comparison, has_larger_loss=comparison.metric in worse),
-            ],
-            MARKS[comparison.verdict][1] if comparison.is_finding else "",
-            point=comparison.point,
-        )
-        for comparison in most_significant(moved, n_rows)
+    labels = [comparison.point for comparison in shown]
+    columns: list[TableColumn[Any]] = [
+        TableColumn("point", labels, names.point),
+        TableColumn("metric", [comparison.metric for comparison in shown], names.result),
+        TableColumn("before", shown, lambda comparison: _means(comparison)[0]),
+        TableColumn("now", shown, lambda comparison: _means(comparison)[1]),
+        TableColumn("change", shown, amount_of),
+        TableColumn("p", shown, _evidence),
+        TableColumn("verdict", shown, partial(_word, worse_metrics=worse), is_text=True),
     ]
-    heads = "point", "metric", "before", "now", "change", "p", "verdict"
     note = ""
     if len(moved) > n_rows:
         note = f"the {n_rows} most significant of {len(moved):,}; use --csv or --json for all"
-    return [ReportTable("Changes", heads, rows, note, optional=("before", "p"))] if rows else []
+    table = ReportTable(
+        "Changes", columns, note, styles=styles_of(shown), points=labels, optional=("before", "p")
+    )
+    return [table]
 
 
-def _word(comparison: Comparison, *, has_larger_loss: bool) -> str:
+def _word(comparison: Comparison, worse_metrics: set[str]) -> str:
     word = verdict_in_a_word(comparison)
-    if has_larger_loss and comparison.verdict == Verdict.WORSE and not is_worse(comparison):
+    has_larger_loss = comparison.metric in worse_metrics and not is_worse(comparison)
+    if comparison.verdict == Verdict.WORSE and has_larger_loss:
         word = "slightly worse"
     return f"{word} (caution)" if comparison.cautions and comparison.is_finding else word
 
@@ -416,19 +418,31 @@ def _map(layout: Layout, regression: Regression, metric: str) -> ReportTable:
     form = number_format(
         [0.0, *(comparison.found.difference or 0.0 for comparison in by_point.values())]
     )
-    values = [[math.nan] * len(across.levels) for _ in down.levels]
-    texts = [["-"] * len(across.levels) for _ in down.levels]
+    grid: list[list[Comparison | None]] = [[None] * len(across.levels) for _ in down.levels]
     for label, (row, column) in zip(layout.labels, layout.codes[:, axes], strict=True):
-        change = by_point[label].found.difference if label in by_point else None
-        if change is not None:
-            values[row][column] = change
-            mark = "*" if by_point[label].is_finding else ""
-            texts[row][column] = f"{mark}{change:+z{form}}"
-    rows = [
-        Row(down.text(level), texts[index], values=values[index])
-        for index, level in enumerate(down.levels)
+        if not math.isnan(_change(by_point.get(label))):
+            grid[row][column] = by_point[label]
+
+    def marked_change(comparison: Comparison | None) -> str:
+        if comparison is None:
+            return "-"
+        return f"{'*' if comparison.is_finding else ''}{_change(comparison):+z{form}}"
+
+    columns = [
+        TableColumn(across.text(level), [row[place] for row in grid], marked_change)
+        for place, level in enumerate(across.levels)
     ]
     title = f"Change of {metric}, with a column for each {across.name}"
     if any(comparison.is_finding for comparison in by_point.values()):
         title += " (* more than chance)"
-    return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)
+    return ReportTable(
+        title,
+        [TableColumn(down.name, down.levels, down.text), *columns],
+        means=[list(map(_change, row)) for row in grid],
+    )
+
+
+def _change(comparison: Comparison | None) -> float:
+    if comparison is None or comparison.found.difference is None:
+        return math.nan
+    return comparison.found.difference

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from quorumlab.sim_core.answers.answer import MAX_FINDINGS
 from quorumlab.sim_core.answers.documents import document_of
@@ -10,7 +11,7 @@ from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.further import of_tornados, on_inputs, subject_of
 from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.statements import Answer, Statement, stated
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
 from quorumlab.sim_core.text.formatting import percent, plain
@@ -40,23 +41,28 @@ def findings_of_inputs(report: Report) -> Findings:
 
 def _tables(report: Report) -> Iterator[ReportTable]:
     for tornado in report.tornados:
-        rows = [
-            Row(
-                swing.factor,
-                [plain(swing.low), str(swing.low_at), plain(swing.high), str(swing.high_at)],
-            )
-            for swing in tornado.swings
+        swings = tornado.swings
+        columns: list[TableColumn[Any]] = [
+            TableColumn("factor", [swing.factor for swing in swings]),
+            TableColumn("lowest", [swing.low for swing in swings], plain),
+            TableColumn("at", [swing.low_at for swing in swings]),
+            TableColumn("highest", [swing.high for swing in swings], plain),
+            TableColumn("at", [swing.high_at for swing in swings]),
         ]
-        title = f"{subject_of(tornado)} ({plain(tornado.base)} at the base)"
-        yield ReportTable(title, ("factor", "lowest", "at", "highest", "at"), rows)
+        yield ReportTable(f"{subject_of(tornado)} ({plain(tornado.base)} at the base)", columns)
     uncertainty = report.uncertainty
     if uncertainty is None:
         return
     for influence in uncertainty.influences:
         between = f" of {influence.point} minus {influence.baseline}" if influence.baseline else ""
-        rows = [Row(key, [percent(round(share, 2))]) for key, share in influence.shares.items()]
-        yield ReportTable(influence.metric + between, ("input", "share of the variance"), rows)
+        shares = [round(share, 2) for share in influence.shares.values()]
+        columns = [
+            TableColumn("input", list(influence.shares)),
+            TableColumn("share of the variance", shares, percent),
+        ]
+        yield ReportTable(influence.metric + between, columns)
     for worth in uncertainty.information:
-        gains = {"all, and chance" if uncertainty.has_own_chance else "all": worth.perfect}
-        rows = [Row(key, [plain(gain)]) for key, gain in (gains | worth.by_input).items()]
-        yield ReportTable(f"Value of information in {worth.metric}", ("known", "gain"), rows)
+        everything = "all, and chance" if uncertainty.has_own_chance else "all"
+        gains = {everything: worth.perfect, **worth.by_input}
+        columns = [TableColumn("known", list(gains)), TableColumn("gain", [*gains.values()], plain)]
+        yield ReportTable(f"Value of information in {worth.metric}", columns)

@@ -13,16 +13,12 @@ from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.answers.comparisons.rankings import RANKING_HEADS, ranking_rows
 from quorumlab.sim_core.answers.comparisons.tables import (
-    PERCENTILE_HEADS,
     comparison_tables,
-    figures_of,
-    percentile_rows,
-    short_verdict,
-    size_of,
+    percentile_tables,
+    ranking_table,
+    tradeoff_tables,
 )
-from quorumlab.sim_core.answers.comparisons.tradeoffs import price_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import (
@@ -33,10 +29,9 @@ from quorumlab.sim_core.answers.point_tables import (
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.sweeps.shapes_table import shapes_table
 from quorumlab.sim_core.answers.sweeps.tables import effects_table, glance_at
-from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.charts.sections import Section
-from quorumlab.sim_core.inference.comparison import most_significant
 from quorumlab.sim_core.inference.factors import (
     PointResult,
     factors_of,
@@ -44,10 +39,8 @@ from quorumlab.sim_core.inference.factors import (
 )
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import Question
-from quorumlab.sim_core.inference.ranking import Ranking
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
-from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
@@ -57,7 +50,6 @@ from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.text.escaping import for_file
-from quorumlab.sim_core.text.formatting import plain
 
 if TYPE_CHECKING:  # slow to import
     from quorumlab.sim_core.figures.charts.views import Views
@@ -66,13 +58,6 @@ MAX_LEADING = 4
 FEW_ROWS = 12
 """More points are shown by their factors, even if verdicts are the answer."""
 NOT_COMPARED = Answer("Results", (), ())
-MARKS = {
-    Verdict.BETTER: ("●", "good"),
-    Verdict.WORSE: ("✖", "bad"),
-    Verdict.HIGHER: ("▶", "other"),
-    Verdict.LOWER: ("◀", "other"),
-}
-"""Symbol and CSS class of each verdict. The symbols match the charts."""
 
 
 def compared(
@@ -214,96 +199,8 @@ def _tables_of(report: Report, names: Names) -> Iterator[ReportTable]:
     """Yield the tables that follow the means."""
     sweep = report.sweep
     if sweep and (report.is_sweep or len(sweep.layout.factors) > 1):
-        yield from (table for table in [effects_table(sweep, names)] if table.rows)
+        yield from (table for table in [effects_table(sweep, names)] if table.n_rows)
     yield from (ranking_table(ranking, names) for ranking in report.rankings)
-    yield from comparisons_of(report, names)
+    yield from comparison_tables(report, names)
     yield from percentile_tables(report, names)
-    yield from _tradeoff_tables(report, names)
-
-
-def ranking_table(ranking: Ranking, names: Names, n_rows: int = MAX_ROWS) -> ReportTable:
-    """Return the table of a ranking."""
-    rows = [
-        Row(names.point(label), cells, "good" if standing.can_be_best else "", point=label)
-        for standing, (label, *cells) in zip(ranking.standings, ranking_rows(ranking), strict=True)
-    ]
-    truncation_note = f"the best {n_rows} of {len(rows):,} points; use --json for all"
-    title = f"Ranking by {names.result(ranking.metric)}"
-    return ReportTable(
-        title, RANKING_HEADS, rows[:n_rows], truncation_note if rows[n_rows:] else ""
-    )
-
-
-def comparisons_of(report: Report, names: Names) -> list[ReportTable]:
-    """Return the comparison tables."""
-    tables = []
-    figures = figures_of(report)
-    for part in comparison_tables(report):
-        is_of_point = part.first == "metric"
-        subject = names.point(part.subject) if is_of_point else names.result(part.subject)
-        rows = [
-            Row(
-                names.result(comparison.metric) if is_of_point else names.point(comparison.point),
-                [
-                    size_of(comparison),
-                    *(figure(comparison) for figure in figures.values()),
-                    short_verdict(comparison),
-                ],
-                MARKS[comparison.verdict][1] if comparison.is_finding else "",
-                point="" if is_of_point else comparison.point,
-            )
-            for comparison in most_significant(part.rows, MAX_ROWS)
-        ]
-        truncation_note = (
-            f"the {len(rows)} most significant of {len(part.rows)}; use --csv or --json for all"
-        )
-        tables.append(
-            ReportTable(
-                f"{subject} against {names.point(report.verdicts.baseline)}",
-                (part.first, "n", *figures, "verdict"),
-                rows,
-                truncation_note if len(rows) < len(part.rows) else "",
-                optional=("saved", "d", "higher in", "baseline", "mean"),
-            )
-        )
-    return tables
-
-
-def percentile_tables(report: Report | None, names: Names) -> Iterator[ReportTable]:
-    """Yield the table of percentiles across runs, if any were asked for."""
-    rows = percentile_rows(report) if report else []
-    if rows:
-        truncation_note = (
-            f"the first {MAX_ROWS} of {len(rows):,}; use --json for all" if rows[MAX_ROWS:] else ""
-        )
-        cells = [
-            Row(names.result(metric), [names.point(label), *rest])
-            for metric, label, *rest in rows[:MAX_ROWS]
-        ]
-        yield ReportTable("Percentiles across runs", PERCENTILE_HEADS, cells, truncation_note)
-
-
-def _tradeoff_tables(report: Report, names: Names) -> Iterator[ReportTable]:
-    """Yield the table of a trade-off, if it has prices."""
-    tradeoff = report.tradeoff
-    if tradeoff is not None and tradeoff.is_priced:
-        cells = [
-            Row(
-                names.point(option.label),
-                [
-                    plain(tradeoff.means(option)[0]),
-                    f"{tradeoff.means(option)[1]:,.5g}",
-                    "{} ({})".format(*price_of(tradeoff, option)).removesuffix(" ()"),
-                    f"dominated by {names.point(option.dominated_by)}"
-                    if option.dominated_by
-                    else "on the frontier"
-                    if option.is_on_frontier
-                    else "best at no price",
-                ],
-                point=option.label,
-            )
-            for option in tradeoff.options[:MAX_ROWS]
-        ]
-        metrics = list(map(names.result, tradeoff.metrics))
-        heads = ("point", *metrics, "cost per unit", "verdict")
-        yield ReportTable(" against ".join(metrics), heads, cells)
+    yield from tradeoff_tables(report, names)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
+from typing import Any
 
 from quorumlab.sim_core.answers.names import PLAIN, Names
-from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.results.means.intervals import (
     in_words,
@@ -38,14 +40,28 @@ def settings_in_words(factors: Sequence[Factor], index: int) -> str:
 def main_means(results: ExperimentResults) -> list[ReportTable]:
     """Return the table of the main metrics at all points, if there are results."""
     metrics = results.main_metrics
-    rows = []
-    for label, point in zip(results.labels, results.points, strict=True):
-        n_runs = max((interval.n for interval in point.values()), default=0)
-        cells = [mean_cell(point, metric) for metric in metrics]
-        rows.append(Row(f"{label} (n={n_runs})", cells, point=label, n_runs=n_runs))
-    heads = ["point", *map(results.meanings.heading, metrics)]
-    table = ReportTable(means_title(results.points), heads, rows, columns_are="metric")
-    return [table] if metrics else []
+    if not metrics:
+        return []
+    points = results.points
+    n_runs = {
+        label: max((interval.n for interval in point.values()), default=0)
+        for label, point in zip(results.labels, points, strict=True)
+    }
+    columns: list[TableColumn[Any]] = [
+        TableColumn("point", results.labels, lambda label: f"{label} (n={n_runs[label]})"),
+        *(
+            TableColumn(results.meanings.heading(metric), points, partial(mean_cell, metric=metric))
+            for metric in metrics
+        ),
+    ]
+    table = ReportTable(
+        means_title(points),
+        columns,
+        points=results.labels,
+        n_runs=list(n_runs.values()),
+        columns_are="metric",
+    )
+    return [table]
 
 
 def means_of(points: Sequence[PointResult], meanings: Meanings, names: Names) -> ReportTable:
@@ -53,26 +69,22 @@ def means_of(points: Sequence[PointResult], meanings: Meanings, names: Names) ->
     intervals = [point.intervals for point in points]
     main = shown_metrics(intervals, replace(meanings, outcomes=()))
     metrics = list(dict.fromkeys([*shown_metrics(intervals, meanings), *main]))
-    rows = [
-        [in_words(point.intervals.get(metric)) for metric in metrics] for point in points[:MAX_ROWS]
+    means = [
+        TableColumn(
+            names.result(metric, meanings.heading(metric)),
+            [point.get(metric) for point in intervals[:MAX_ROWS]],
+            in_words,
+        )
+        for metric in metrics
     ]
-    title = means_title([point.intervals for point in points])
-    heads = [names.result(metric, meanings.heading(metric)) for metric in metrics]
-    table = _table_of_points(title, heads, rows, points, "runs.parquet", names)
+    table = _table_of_points(means_title(intervals), means, points, "runs.parquet", names)
     others = {name for point in points for name in point.intervals} - set(metrics)
     if others:
         noun = "metrics" if len(others) > 1 else "metric"
         more = f"see runs.parquet for {len(others):,} more {noun}"
         table = table._replace(note="; ".join(filter(None, [table.note, more])))
-    settings = settings_of(points, names) if are_numbered(points) else []
-    if not settings:
-        return table
-    pairs = zip(settings[0].rows, table.rows, strict=True)
-    named = [
-        Row(settings_row.cells[0], [*settings_row.cells[1:], *means.cells])
-        for settings_row, means in pairs
-    ]
-    return table._replace(heads=[*settings[0].heads[1:], *heads], rows=named)
+    settings = _settings(points, names) if are_numbered(points) else []
+    return table._replace(columns=[*settings, *means], points=()) if settings else table
 
 
 def with_factor_columns(table: ReportTable, names: Names) -> ReportTable:
@@ -81,61 +93,69 @@ def with_factor_columns(table: ReportTable, names: Names) -> ReportTable:
     Any other table is returned as it is.
     """
     factors = names.factors
-    is_of_points = table.heads[0] == "point" and all(
-        row.point in names.places for row in table.rows
-    )
+    is_of_points = bool(table.points) and all(label in names.places for label in table.points)
     if not is_of_points or not factors or (not names.swept and factors[MAX_BESIDE_NAMES:]):
         return table
-    has_names = any(pieces.name for pieces in names.pieces.values())
-    has_counts = any(row.n_runs is not None for row in table.rows)
-    parts = Factor(
-        factors[0].names.of_parts, tuple(pieces.name for pieces in names.pieces.values())
+    columns: list[TableColumn[Any]] = []
+    if any(pieces.name for pieces in names.pieces.values()):
+        columns.append(_own_names(table.points, names))
+    for factor in factors:
+        values = [factor.values[names.places[label]] for label in table.points]
+        head = names.factor(factor.name, factor.short_name)
+        columns.append(TableColumn(head, values, partial(names.value, factor)))
+    if table.n_runs:
+        columns.append(TableColumn("runs", table.n_runs))
+    return table._replace(
+        columns=[*columns, *table.columns[1:]], points=(), n_runs=(), columns_are=""
     )
-    rows = []
-    for row in table.rows:
-        name, swept = names.pieces[row.point]
-        own = names.value(parts, name) if swept and has_names else names.point(row.point)
-        values = [names.value(factor, factor.values[names.places[row.point]]) for factor in factors]
-        count = [str(row.n_runs)] if has_counts else []
-        first, *cells = *([own] if has_names else []), *values, *count, *row.cells
-        rows.append(row._replace(name=first, cells=cells))
-    heads = [
-        *([parts.name if names.swept else "point"] if has_names else []),
-        *(names.factor(factor.name, factor.short_name) for factor in factors),
-        *(["runs"] if has_counts else []),
-        *table.heads[1:],
-    ]
-    return table._replace(heads=heads, rows=rows, columns_are="")
+
+
+def _own_names(labels: Sequence[str], names: Names) -> TableColumn[str]:
+    """Return the column of what names some points besides their factors, such as their part."""
+    parts = Factor(
+        names.factors[0].names.of_parts, tuple(pieces.name for pieces in names.pieces.values())
+    )
+
+    def own_name(label: str) -> str:
+        name, swept = names.pieces[label]
+        return names.value(parts, name) if swept else names.point(label)
+
+    return TableColumn(parts.name if names.swept else "point", labels, own_name)
 
 
 def settings_of(points: Sequence[PointResult], names: Names) -> list[ReportTable]:
     """Return a table of the settings that differ between points."""
-    factors = factors_of(points)
-    if not factors:
+    settings = _settings(points, names)
+    if not settings:
         return []
-    rows = [
-        [names.value(factor, factor.values[index]) for factor in factors]
-        for index in range(len(points[:MAX_ROWS]))
-    ]
-    heads = [names.factor(factor.name) for factor in factors]
     # Readers copy labels from this table into commands, so labels are not replaced by titles.
-    return [_table_of_points("Settings of each point", heads, rows, points, "config.yaml", PLAIN)]
+    return [_table_of_points("Settings of each point", settings, points, "config.yaml", PLAIN)]
+
+
+def _settings(points: Sequence[PointResult], names: Names) -> list[TableColumn[Any]]:
+    return [
+        TableColumn(
+            names.factor(factor.name),
+            factor.values[:MAX_ROWS],
+            partial(names.value, factor),
+            is_text=not factor.is_number,
+        )
+        for factor in factors_of(points)
+    ]
 
 
 def _table_of_points(
     title: str,
-    heads: Sequence[str],
-    cells: Sequence[Sequence[str]],
+    columns: Sequence[TableColumn[Any]],
     points: Sequence[PointResult],
     file: str,
     names: Names,
 ) -> ReportTable:
     """Return a table with a row for each of the first points; `file` has all of them."""
-    rows = [
-        Row(names.point(point.label), row, point=point.label)
-        for point, row in zip(points, cells, strict=False)
-    ]
-    truncation_note = f"the first {len(rows)} of {len(points):,} points; see {file} for all"
+    labels = [point.label for point in points[:MAX_ROWS]]
+    note = ""
+    if len(labels) < len(points):
+        note = f"the first {len(labels)} of {len(points):,} points; see {file} for all"
     return ReportTable(
-        title, ("point", *heads), rows, truncation_note if len(rows) < len(points) else ""
+        title, [TableColumn("point", labels, names.point), *columns], note, points=labels
     )

@@ -1,97 +1,142 @@
-"""Tables of findings."""
+"""The tables of findings: columns of values, each with the function that formats them.
+
+A table is cut, joined and thinned by its values. Only an output asks for the text, as `cells`:
+
+>>> waits = TableColumn("wait", [18.84, 6.61], "{:.1f}".format)
+>>> ReportTable("Means", [TableColumn("tills", [1, 3]), waits]).cells
+[('1', '18.8'), ('3', '6.6')]
+
+This is no pandas frame, because a run on a small device prints tables without importing pandas.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Generic, NamedTuple, TypeVar
 
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values, scale_of
 
 MAX_ROWS = 100
+FAILED = "failed"
+"""Stands in place of a mean whose runs have failed."""
+T = TypeVar("T")
 
 
-class Row(NamedTuple):
-    """A row of a table."""
+@dataclass(frozen=True)
+class TableColumn(Generic[T]):
+    """A column of a table."""
 
-    name: str
-    cells: Sequence[str]
-    css_class: str = ""
-    values: Sequence[float] = ()
-    """In a table of means over a factor: the means of the first metric, with NaN for a missing one."""
-    point: str = ""
-    """In a table with a point in its first column: the label of the row's point."""
-    n_runs: int | None = None
-    """The number of the point's runs, if the name of the row has it."""
+    head: str
+    values: Sequence[T]
+    """Numbers, names, or records such as an `Interval` if a cell shows several numbers."""
+    format: Callable[[T], str] = str
+    is_text: bool = False
+    """Whether the cells are aligned on the left, as words are."""
+
+    @property
+    def cells(self) -> list[str]:
+        """The values as text."""
+        return [self.format(value) for value in self.values]
 
 
 class ReportTable(NamedTuple):
-    """A table whose cells are strings."""
+    """A table with its title. The first column names the rows."""
 
     title: str
-    heads: Sequence[str]
-    rows: Sequence[Row]
+    columns: Sequence[TableColumn[Any]]
     note: str = ""
+    styles: Sequence[str] = ()
+    """The CSS class of each row, if any row has one."""
+    points: Sequence[str] = ()
+    """The label of each row's point, if the first column names points."""
+    n_runs: Sequence[int] = ()
+    """The number of runs of each point, if the first column shows it."""
+    means: Sequence[Sequence[float]] = ()
+    """In a table over factors: each row's means of the first metric, with NaN for a missing one."""
     columns_are: str = ""
     """The noun for the columns, such as "metric", if the table may be transposed."""
     optional: Sequence[str] = ()
     """The headings of columns that a narrow terminal may leave out, the least important first."""
-    has_words: bool = False
-    """Whether the cells are phrases, which are aligned on the left."""
+
+    @property
+    def heads(self) -> list[str]:
+        """The headings of the columns."""
+        return [column.head for column in self.columns]
+
+    @property
+    def cells(self) -> list[tuple[str, ...]]:
+        """The text of each row."""
+        return list(zip(*(column.cells for column in self.columns), strict=True))
+
+    @property
+    def n_rows(self) -> int:
+        """The number of rows."""
+        return len(self.columns[0].values)
+
+    @property
+    def is_text(self) -> bool:
+        """Whether all columns hold words."""
+        return all(column.is_text for column in self.columns)
 
     @property
     def is_map(self) -> bool:
         """Whether all cells are means of one metric, over two factors."""
-        return any(len(row.values) > 1 for row in self.rows[:1])
+        return bool(self.means) and len(self.means[0]) > 1
 
-    @property
-    def ends_in_words(self) -> bool:
-        """Whether the last column has words, such as verdicts."""
-        return any(cell[:1].isalpha() for row in self.rows for cell in row.cells[-1:])
+    def with_rows(self, places: Sequence[int]) -> ReportTable:
+        """Return the table with some of its rows."""
 
-    def thinned(self, n_rows: int, n_columns: int) -> ReportTable:
-        """Return a table of means without the rows and columns that their neighbours imply best."""
-        values = np.array([row.values for row in self.rows])
-        if not values.size:
-            return self
-        rows = _telling(values, n_rows)
-        columns = _telling(values.T, n_columns)
-        part = self._replace(
-            rows=[
-                self.rows[index]._replace(values=values[index, columns].tolist()) for index in rows
-            ]
-        )
-        sizes = zip((rows, columns), values.shape, ("rows", "columns"), strict=True)
-        cut = ", ".join(
-            f"{len(kept)} of {total:,} {noun}" for kept, total, noun in sizes if len(kept) < total
-        )
-        part = part.columns(columns) if self.is_map else part
-        return part._replace(title=f"{self.title} ({cut})") if cut else part
+        def kept(items: Sequence[T]) -> list[T]:
+            return [items[place] for place in places] if items else []
 
-    def turned(self) -> ReportTable:
-        """Return the table with a row for each column."""
-        rows = [
-            Row(head, [row.cells[place] for row in self.rows])
-            for place, head in enumerate(self.heads[1:])
-        ]
-        heads = [self.columns_are, *(row.name for row in self.rows)]
-        return self._replace(heads=heads, rows=rows, columns_are=self.heads[0])
-
-    def columns(self, places: Sequence[int]) -> ReportTable:
-        """Return the table with the names of its rows and some of their cells."""
-        rows = [row._replace(cells=[row.cells[place] for place in places]) for row in self.rows]
         return self._replace(
-            heads=[self.heads[0], *(self.heads[place + 1] for place in places)], rows=rows
+            columns=[replace(column, values=kept(column.values)) for column in self.columns],
+            styles=kept(self.styles),
+            points=kept(self.points),
+            n_runs=kept(self.n_runs),
+            means=kept(self.means),
+        )
+
+    def with_columns(self, places: Sequence[int]) -> ReportTable:
+        """Return the table with its first column and some of the others, which count from 0."""
+        first, *others = self.columns
+        means = [[row[place] for place in places] for row in self.means] if self.is_map else None
+        return self._replace(
+            columns=[first, *(others[place] for place in places)], means=means or self.means
         )
 
     def head(self, n_rows: int) -> ReportTable:
         """Return the table with its first rows only, and a title that says so."""
-        if len(self.rows) <= n_rows:
+        if self.n_rows <= n_rows:
             return self
         noun = self.heads[0] if self.columns_are else "row"
-        title = f"{self.title} (the first {n_rows} of {len(self.rows)} {noun}s)"
-        return self._replace(title=title, rows=self.rows[:n_rows])
+        title = f"{self.title} (the first {n_rows} of {self.n_rows} {noun}s)"
+        return self.with_rows(range(n_rows))._replace(title=title)
+
+    def thinned(self, n_rows: int, n_columns: int) -> ReportTable:
+        """Return a table of means without the rows and columns that their neighbours imply best."""
+        means = np.array(self.means)
+        if not means.size:
+            return self
+        rows = _telling(means, n_rows)
+        columns = _telling(means.T, n_columns)
+        part = self.with_rows(rows).with_columns(columns) if self.is_map else self.with_rows(rows)
+        sizes = zip((rows, columns), means.shape, ("rows", "columns"), strict=True)
+        cut = ", ".join(
+            f"{len(kept)} of {total:,} {noun}" for kept, total, noun in sizes if len(kept) < total
+        )
+        return part._replace(title=f"{self.title} ({cut})") if cut else part
+
+    def turned(self) -> ReportTable:
+        """Return the text of the table, with a row for each column."""
+        columns = [
+            TableColumn(self.columns_are, self.heads[1:]),
+            *(TableColumn(name, cells) for name, *cells in self.cells),
+        ]
+        return ReportTable(self.title, columns, self.note)
 
 
 def _telling(values: Values, n: int) -> list[int]:

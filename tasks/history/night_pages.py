@@ -10,12 +10,13 @@ from __future__ import annotations
 import re
 import struct
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.tasks.history.night_verdict import FIGURE, verdict_of
+from quorumlab.tasks.history.night_verdict import FIGURE, ChangeTable, verdict_of
 from quorumlab.tasks.report.drawing.figure_functions import Drawn
 from quorumlab.tasks.report.files.result_folder import PAGE
 from quorumlab.tasks.report.templates import template
@@ -39,11 +40,18 @@ def verdict_in(folder: Path) -> str:
         from quorumlab.tasks.report.drawing.study_figures import as_image
 
         image = as_image(Drawn({".png": (folder / FIGURE).read_bytes()}, night.caption), FIGURE)
-    table = None
-    if night.table is not None:
-        rows = [Row(name, cells, STYLES.get(cells[-1], "")) for name, *cells in night.table.rows]
-        table = ReportTable("Changes", night.table.heads, rows, night.table.note)
+    table = None if night.table is None else _as_table(night.table)
     return template("night").render(night=night, image=image, table=table)
+
+
+def _as_table(stored: ChangeTable) -> ReportTable:
+    """Return the table of `regression.json`, which stores only text. Its last column has verdicts."""
+    *others, verdicts = (
+        TableColumn(head, [row[place] for row in stored.rows])
+        for place, head in enumerate(stored.heads)
+    )
+    styles = [STYLES.get(verdict, "") for verdict in verdicts.values]
+    return ReportTable("Changes", [*others, replace(verdicts, is_text=True)], stored.note, styles)
 
 
 def lead_report(folder: Path) -> None:

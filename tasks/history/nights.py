@@ -220,11 +220,10 @@ def _as_compared(
     for table in findings.overview(words):
         shown = with_factor_columns(table, words)
         note = table.note and (
-            f"These are the {len(table.rows)} clearest changes. "
+            f"These are the {table.n_rows} clearest changes. "
             f"For more: quorumlab compare {name} --against {reference}"
         )
-        rows = tuple((row.name, *row.cells) for row in shown.rows)
-        fields["table"] = ChangeTable(heads=tuple(shown.heads), rows=rows, note=note)
+        fields["table"] = ChangeTable(heads=tuple(shown.heads), rows=tuple(shown.cells), note=note)
     if config.output.plots:
         drawn = draw_changes(changes, project_of(config, ledger.workspace))
         fields |= {"caption": as_plain(drawn.caption), "notes": drawn.warnings}

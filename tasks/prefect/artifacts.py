@@ -7,14 +7,15 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
-from quorumlab.sim_core.answers.comparisons.tables import saved_of
+from quorumlab.sim_core.answers.comparisons.tables import share_saved
 from quorumlab.sim_core.answers.comparisons.verdicts import amount_of, sentence_of
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import with_factor_columns
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
 from quorumlab.sim_core.results.records.record import RunRecord
@@ -141,19 +142,21 @@ def _tables(findings: Findings, records: Sequence[RunRecord]) -> Iterator[str]:
     tables = [with_factor_columns(table, names) for table in findings.overview(names)]
     comparison = findings.comparison
     if comparison is not None and comparison.verdicts.comparisons and not comparison.is_sweep:
-        rows = verdict_rows(comparison)
-        heads = ["point", *(head for head in rows[0] if head not in ("point", *TOO_WIDE))]
-        cells = [
-            Row(row["point"], [row[head] for head in heads[1:]], point=row["point"]) for row in rows
-        ]
+        verdict, point, *others = _verdict_columns(comparison)
+        columns = [point, verdict, *(column for column in others if column.head not in TOO_WIDE)]
         title = f"Points compared with {names.words(comparison.verdicts.baseline)}"
-        tables.append(with_factor_columns(ReportTable(title, heads, cells), names))
+        tables.append(with_factor_columns(ReportTable(title, columns, points=point.values), names))
     for table in tables:
-        shown = table.turned() if table.columns_are and len(table.rows) <= MAX_COLUMNS else table
+        shown = _upright(table)
         yield f"### {for_markdown(table.title)}"
-        yield markdown_table(shown.heads, ([row.name, *row.cells] for row in shown.rows[:MAX_ROWS]))
-        if shown.rows[MAX_ROWS:]:
-            yield f"{len(shown.rows) - MAX_ROWS:,} more are left out here."
+        yield markdown_table(shown.heads, shown.cells[:MAX_ROWS])
+        if shown.n_rows > MAX_ROWS:
+            yield f"{shown.n_rows - MAX_ROWS:,} more are left out here."
+
+
+def _upright(table: ReportTable) -> ReportTable:
+    """Turn a table of few rows, since Prefect's page has space for about five columns of numbers."""
+    return table.turned() if table.columns_are and table.n_rows <= MAX_COLUMNS else table
 
 
 def inline_figure(outcome: Outcome) -> str:
@@ -215,35 +218,38 @@ def _as_markdown(rows: list[dict[str, str]]) -> list[dict[str, str]]:
 
 
 def table_rows(table: ReportTable) -> list[dict[str, str]]:
-    """Return a table's rows as dicts keyed by heading.
-
-    Prefect's page has space for about five columns of numbers.
-    """
-    if table.columns_are and len(table.rows) <= MAX_COLUMNS:
-        table = table.turned()
+    """Return a table's rows as dicts keyed by heading."""
+    table = _upright(table)
     heads = []
     for index, head in enumerate(table.heads):  # headings become keys, so duplicates are numbered
         n_before = table.heads[:index].count(head)
         heads.append(f"{head} ({n_before + 1})" if n_before else head)
-    return [dict(zip(heads, [row.name, *row.cells], strict=True)) for row in table.rows]
+    return [dict(zip(heads, row, strict=True)) for row in table.cells]
 
 
 def verdict_rows(comparison: Report) -> list[dict[str, str]]:
     """Return a row per comparison, most significant first."""
-    others = [c for c in comparison.verdicts.comparisons if not c.is_finding]
+    return table_rows(ReportTable("Verdicts", _verdict_columns(comparison)))
+
+
+def _verdict_columns(report: Report) -> list[TableColumn[Any]]:
+    others = [c for c in report.verdicts.comparisons if not c.is_finding]
+    shown = [*report.verdicts.findings, *others][:MAX_VERDICTS]
+    evidence: TableColumn[Any]
+    if report.uncertainty is None:
+        evidence = TableColumn(
+            "p (Holm)", shown, lambda c: "none needed" if c.is_fact else probability(c.p_adjusted)
+        )
+    else:
+        evidence = TableColumn("draws that agree", [c.chance or 0.0 for c in shown], percent)
     return [
-        {
-            "verdict": f"{c.verdict} (caution)" if c.cautions else str(c.verdict),
-            "point": c.point,
-            "metric": c.metric,
-            "difference": amount_of(c),
-            **(
-                {"p (Holm)": "none needed" if c.is_fact else probability(c.p_adjusted)}
-                if comparison.uncertainty is None
-                else {"draws that agree": percent(c.chance or 0.0)}
-            ),
-            "in words": sentence_of(c),
-            "variance saved": saved_of(c),
-        }
-        for c in [*comparison.verdicts.findings, *others][:MAX_VERDICTS]
+        TableColumn(
+            "verdict", shown, lambda c: f"{c.verdict} (caution)" if c.cautions else str(c.verdict)
+        ),
+        TableColumn("point", [c.point for c in shown]),
+        TableColumn("metric", [c.metric for c in shown]),
+        TableColumn("difference", shown, amount_of),
+        evidence,
+        TableColumn("in words", shown, sentence_of),
+        TableColumn("variance saved", [c.found.variance_saved for c in shown], share_saved),
     ]

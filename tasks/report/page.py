@@ -16,17 +16,17 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.answers.comparisons.tables import (
+from quorumlab.sim_core.answers.comparisons.legends import (
     explanations,
     family_in_words,
     left_out_in_words,
     pairs_in_words,
 )
+from quorumlab.sim_core.answers.comparisons.tables import MARKS
 from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.answers.of_points import MARKS
 from quorumlab.sim_core.answers.of_study import FIGURES
 from quorumlab.sim_core.answers.point_tables import are_numbered, settings_of, with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable

@@ -80,8 +80,8 @@ def write_captions(figures: Sequence[Picture], origin: str, folder: Path) -> lis
     return paths
 
 
-def _rows(table: ReportTable) -> list[list[str]]:
-    return [list(table.heads), *([row.name, *row.cells] for row in table.rows)]
+def _rows(table: ReportTable) -> list[Sequence[str]]:
+    return [table.heads, *table.cells]
 
 
 def in_parts(table: ReportTable) -> Iterator[ReportTable]:
@@ -92,10 +92,10 @@ def in_parts(table: ReportTable) -> Iterator[ReportTable]:
         if groups[-1] and first + sum(widths[k] for k in groups[-1]) + width > PAGE_WIDTH:
             groups.append([])
         groups[-1].append(index)
-    for number, (group, top) in enumerate(product(groups, range(0, len(table.rows), PAGE_HEIGHT))):
-        rows = table.rows[top : top + PAGE_HEIGHT]
+    for number, (group, top) in enumerate(product(groups, range(0, table.n_rows, PAGE_HEIGHT))):
+        rows = range(top, min(top + PAGE_HEIGHT, table.n_rows))
         note = "continued" if number else table.note
-        yield table._replace(rows=rows, note=note).columns(group)
+        yield table.with_rows(rows).with_columns(group)._replace(note=note)
 
 
 def _caption(table: ReportTable) -> str:

@@ -9,7 +9,7 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.answers.comparisons.rankings import ranking_rows
+from quorumlab.sim_core.answers.comparisons.rankings import mean_texts, status_texts
 from quorumlab.sim_core.answers.comparisons.tables import short_verdict
 from quorumlab.sim_core.figures.charts.theme import GREY, INK, PAPER, Colours
 from quorumlab.sim_core.figures.tables.axes import drawable, full_title, metric_label
@@ -188,8 +188,10 @@ def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevel
 def standings(ranking: Ranking, colours: Colours) -> alt.TopLevelMixin:
     """Return how far each point is behind the best mean, and which points could be the best."""
     shown = ranking.standings[:MAX_RANKS]
+    means = mean_texts(ranking)
+    statuses = status_texts(ranking)
     table = pd.DataFrame(shown).assign(
-        text=[f"{mean}: {status}" for _, _, mean, _, status in ranking_rows(ranking)[:MAX_RANKS]],
+        text=[f"{means[standing.label]}: {statuses[standing.label]}" for standing in shown],
         colour=[colours[standing.label] for standing in shown],
         fill=[colours[standing.label] if standing.can_be_best else PAPER for standing in shown],
     )

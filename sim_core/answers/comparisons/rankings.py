@@ -25,14 +25,12 @@ from quorumlab.sim_core.text.formatting import (
     apart,
     first_few,
     percent,
-    with_interval,
     with_margin,
-    with_range,
 )
 
 MAX_RIVALS = 3
 """The number of rivals whose shares of the draws are named."""
-RANKING_HEADS = ("point", "n", "mean", "difference", "verdict")
+
 UNTESTED = {
     Ending.MEASURED_ONCE: CIRCUMSTANCES[Circumstance.MEASURED_ONCE].text,
     Ending.SINGLE_RUNS: "each point needs at least two replicates",
@@ -62,7 +60,7 @@ def _lead(ranking: Ranking, names: Names) -> str:
     sign = 1 if ranking.meaning.better == Direction.HIGHER else -1
     superlative = "highest" if sign > 0 else "lowest"
     subject = f"{ranking.metric}{when(ranking)}"
-    value = f"{_means(ranking)[0]} {ranking.meaning.unit}".rstrip()
+    value = f"{mean_texts(ranking)[first.label]} {ranking.meaning.unit}".rstrip()
     ahead = [other for other in rest if sign * other.mean > sign * first.mean]
     if any(first.n_missing or not other.n_missing for other in ahead):
         return f"{leader} leads in {subject} on the seeds that the points share"
@@ -136,27 +134,14 @@ def _over_draws(ranking: Ranking, names: Names) -> Claim:
     return Claim(text, rivals)
 
 
-def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
-    """Return the cells of a ranking. Differences are from its first point."""
-    rows: list[tuple[str, ...]] = []
-    for standing, mean, status in zip(
-        ranking.standings, _means(ranking), _statuses(ranking), strict=True
-    ):
-        behind = with_interval(standing.behind, standing.low, standing.high) if rows else ""
-        if rows and standing.chance_best is not None:
-            ends = standing.low or 0.0, standing.high or 0.0
-            behind = with_range(standing.behind or 0.0, *ends, standing.margin_behind)
-        rows.append((standing.label, f"{standing.n:,}", mean, behind, status))
-    return rows
-
-
-def _means(ranking: Ranking) -> list[str]:
+def mean_texts(ranking: Ranking) -> dict[str, str]:
+    """Return the mean of each point, with the digits that tell it from the others."""
     texts = apart([standing.mean for standing in ranking.standings])
     pairs = zip(ranking.standings, texts, strict=True)
-    return [with_margin(standing.mean, standing.margin) or text for standing, text in pairs]
+    return {each.label: with_margin(each.mean, each.margin) or text for each, text in pairs}
 
 
-def _statuses(ranking: Ranking) -> list[str]:
+def status_texts(ranking: Ranking) -> dict[str, str]:
     """Return the status of each point, in the words of the sentence."""
     ending = ranking.decision.ending
     stays = "best" if len(ranking.best) == 1 else "could be best"
@@ -166,10 +151,10 @@ def _statuses(ranking: Ranking) -> list[str]:
         texts = list(map(_chances_in_words, ranking.standings))
     if ranking.cautions:
         texts[0] += " (caution)"
-    return [
-        f"{text}; {standing.n_missing} missing" if standing.n_missing else text
+    return {
+        standing.label: f"{text}; {standing.n_missing} missing" if standing.n_missing else text
         for text, standing in zip(texts, ranking.standings, strict=True)
-    ]
+    }
 
 
 def _chances_in_words(standing: Standing) -> str:

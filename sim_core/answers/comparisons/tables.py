@@ -1,55 +1,120 @@
-"""Table cells and legends of a comparison, shared by the terminal and the HTML report."""
+"""The tables of a comparison: verdicts, rankings, percentiles and trade-offs."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
-from statistics import median
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import Any
 
+from quorumlab.sim_core.answers.comparisons.rankings import mean_texts, status_texts
+from quorumlab.sim_core.answers.comparisons.tradeoffs import price_of
 from quorumlab.sim_core.answers.comparisons.verdicts import amount_of
-from quorumlab.sim_core.answers.names import PLAIN, Names
-from quorumlab.sim_core.inference.comparison import Comparison
-from quorumlab.sim_core.inference.differences import EXACT
-from quorumlab.sim_core.inference.findings import Report, Verdicts
-from quorumlab.sim_core.inference.pairing import LeftOut
-from quorumlab.sim_core.inference.uncertainty.ranges import runs_for_percentile
-from quorumlab.sim_core.inference.verdicts import EXPLAINED, MIN_MEAN, Verdict, round_up
-from quorumlab.sim_core.results.means.survivors import LOST
-from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.answers.names import Names
+from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
+from quorumlab.sim_core.inference.comparison import Comparison, most_significant
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.ranking import Ranking, Standing
+from quorumlab.sim_core.inference.tradeoffs import Option, TradeOff
+from quorumlab.sim_core.inference.uncertainty.ranges import Percentile, runs_for_percentile
+from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict, round_up
 from quorumlab.sim_core.text.formatting import (
     percent,
     plain,
     rounded_p,
+    with_interval,
+    with_range,
 )
-from quorumlab.sim_core.text.messages import listed
 
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""
 POINTS_BY_POINT = 4
 """Up to this many points get a table each. With more points, each metric gets a table."""
+MARKS = {
+    Verdict.BETTER: ("●", "good"),
+    Verdict.WORSE: ("✖", "bad"),
+    Verdict.HIGHER: ("▶", "other"),
+    Verdict.LOWER: ("◀", "other"),
+}
+"""Symbol and CSS class of each verdict. The symbols match the charts."""
 
 
-@dataclass(frozen=True)
-class ComparisonTable:
-    """The comparisons in one table."""
+def comparison_tables(
+    report: Report, names: Names, *, is_compact: bool = False
+) -> list[ReportTable]:
+    """Return a table of verdicts for each point, or for each metric if there are many points.
 
-    subject: str
-    """The point or metric that all rows share."""
-    first: str
-    """Heading of the first column: `metric` or `point`."""
-    rows: tuple[Comparison, ...]
-
-
-def comparison_tables(report: Report) -> list[ComparisonTable]:
-    """Split a report into one table per point, or per metric if there are many points."""
-    n_points = len({comparison.point for comparison in report.verdicts.comparisons})
-    n_metrics = len({comparison.metric for comparison in report.verdicts.comparisons})
+    Args:
+        report: The comparisons.
+        names: The words for points and metrics.
+        is_compact: Whether a sample size that all rows share goes into the title.
+    """
+    comparisons = report.verdicts.comparisons
+    n_points = len({comparison.point for comparison in comparisons})
+    n_metrics = len({comparison.metric for comparison in comparisons})
     is_by_point = n_points <= max(POINTS_BY_POINT, n_metrics // 2)
-    subject, first = ("point", "metric") if is_by_point else ("metric", "point")
-    parts: dict[str, list[Comparison]] = {}
-    for comparison in report.verdicts.comparisons:
-        parts.setdefault(getattr(comparison, subject), []).append(comparison)
-    return [ComparisonTable(name, first, tuple(rows)) for name, rows in parts.items()]
+    is_over_draws = any(comparison.spread for comparison in comparisons)
+    groups: dict[str, list[Comparison]] = {}
+    for comparison in comparisons:
+        key = comparison.point if is_by_point else comparison.metric
+        groups.setdefault(key, []).append(comparison)
+    tables = []
+    for key, group in groups.items():
+        shown = most_significant(group, MAX_ROWS)
+        if is_by_point:
+            subject = names.point(key)
+            first = TableColumn("metric", [each.metric for each in shown], names.result)
+        else:
+            subject = names.result(key)
+            first = TableColumn("point", [each.point for each in shown], names.point)
+        title = f"{subject} against {names.point(report.verdicts.baseline)}"
+        sizes = [TableColumn("n", shown, size_of)]
+        if is_compact and len(set(map(size_of, shown))) == 1:
+            title += f" ({size_of(shown[0])})"
+            sizes = []
+        columns: list[TableColumn[Any]] = [
+            first,
+            *sizes,
+            TableColumn("baseline", [each.found.baseline_mean for each in shown], plain),
+            TableColumn("mean", [each.found.mean for each in shown], plain),
+            TableColumn("difference", shown, amount_of),
+            *(_chances(shown) if is_over_draws else _tests(shown)),
+            TableColumn("verdict", shown, short_verdict, is_text=True),
+        ]
+        note = f"the {len(shown)} most significant of {len(group)}; use --csv or --json for all"
+        table = ReportTable(
+            title,
+            columns,
+            note if len(shown) < len(group) else "",
+            styles=styles_of(shown),
+            points=() if is_by_point else first.values,
+            optional=("saved", "d", "higher in", "baseline", "mean"),
+        )
+        tables.append(table)
+    return tables
+
+
+def styles_of(comparisons: Sequence[Comparison]) -> list[str]:
+    """Return the CSS class of each comparison's row."""
+    return [MARKS[each.verdict][1] if each.is_finding else "" for each in comparisons]
+
+
+def _tests(comparisons: Sequence[Comparison]) -> list[TableColumn[float | None]]:
+    p_values = [None if each.is_fact else each.p_adjusted for each in comparisons]
+    return [
+        TableColumn("d", [each.found.effect_size for each in comparisons], _effect_size),
+        TableColumn("p", p_values, _probability),
+        TableColumn("saved", [each.found.variance_saved for each in comparisons], share_saved),
+    ]
+
+
+def _chances(comparisons: Sequence[Comparison]) -> list[TableColumn[Any]]:
+    spreads = [each.spread for each in comparisons]
+    return [
+        TableColumn("lower in", spreads, lambda each: percent(each.chance_lower) if each else "-"),
+        TableColumn(
+            "higher in", spreads, lambda each: percent(each.chance_higher) if each else "-"
+        ),
+    ]
 
 
 def size_of(comparison: Comparison) -> str:
@@ -70,60 +135,13 @@ def _probability(p: float | None) -> str:
     return digits if relation == "=" else relation + digits
 
 
-def saved_of(comparison: Comparison) -> str:
-    """Return the share of the variance that pairing saved."""
-    share = comparison.found.variance_saved
+def _effect_size(d: float | None) -> str:
+    return "-" if d is None else f"{d:+.2f}"
+
+
+def share_saved(share: float | None) -> str:
+    """Format the share of the variance that pairing saved."""
     return "-" if share is None else f"{100 * share:z.0f} %"
-
-
-FIGURES: dict[str, Callable[[Comparison], str]] = {
-    "baseline": lambda comparison: plain(comparison.found.baseline_mean),
-    "mean": lambda comparison: plain(comparison.found.mean),
-    "difference": amount_of,
-    "d": lambda comparison: (
-        "-" if comparison.found.effect_size is None else f"{comparison.found.effect_size:+.2f}"
-    ),
-    "p": lambda comparison: _probability(None if comparison.is_fact else comparison.p_adjusted),
-    "saved": saved_of,
-}
-"""Cell formatters by column heading, from left to right."""
-
-
-OVER_DRAWS: dict[str, Callable[[Comparison], str]] = {
-    **{name: FIGURES[name] for name in ("baseline", "mean", "difference")},
-    "lower in": lambda comparison: (
-        percent(comparison.spread.chance_lower) if comparison.spread else "-"
-    ),
-    "higher in": lambda comparison: (
-        percent(comparison.spread.chance_higher) if comparison.spread else "-"
-    ),
-}
-PERCENTILE_HEADS = ("metric", "point", "percentile", "value", "95 % interval")
-
-
-def figures_of(report: Report) -> dict[str, Callable[[Comparison], str]]:
-    """Return the cell formatters of a report's tables."""
-    return (
-        OVER_DRAWS
-        if any(comparison.spread for comparison in report.verdicts.comparisons)
-        else FIGURES
-    )
-
-
-def percentile_rows(report: Report) -> list[tuple[str, ...]]:
-    """Return the cells of the table of percentiles."""
-    return [
-        (
-            estimate.metric,
-            estimate.point,
-            "median" if estimate.percentile == 50 else f"{estimate.percentile:g}",
-            plain(estimate.value),
-            f"needs {runs_for_percentile(estimate.percentile, report.question.alpha):,} runs"
-            if estimate.ci_low is None or estimate.ci_high is None
-            else f"{plain(estimate.ci_low)} to {plain(estimate.ci_high)}",
-        )
-        for estimate in report.distributions.percentiles
-    ]
 
 
 def verdict_in_a_word(comparison: Comparison) -> str:
@@ -160,76 +178,90 @@ def inconclusive(n: int) -> str:
     return f"inconclusive (n≈{n})" if n < 1_000 else f"inconclusive (n≈{n / 1_000:g}k)"
 
 
-def explanations(report: Report) -> list[str]:
-    """Return the legend of the tables."""
-    if report.uncertainty is not None and report.verdicts.comparisons:
-        return [
-            f"( ): the central {percent(1 - report.question.alpha)} of the draws.",
-            f"lower in, higher in: share of the draws. A verdict needs the same direction in {percent(1 - report.question.alpha)} of the draws that are not ties.",
-        ]
-    if not report.verdicts.n_tests:
-        return []
-    min_difference = plain(report.question.smallest.relative * MIN_MEAN)
-    lines = [
-        f"± or [ ]: {percent(1 - report.question.alpha)} confidence interval, not adjusted for multiple tests.",
-        f"p: Holm-adjusted for {family_in_words(report.verdicts)}; significant below {report.question.alpha:g}.",
-        "d: effect size. saved: share of the variance that pairing removed.",
+def ranking_table(ranking: Ranking, names: Names, n_rows: int = MAX_ROWS) -> ReportTable:
+    """Return the table of a ranking. Differences are from its first point."""
+    shown = ranking.standings[:n_rows]
+    labels = [standing.label for standing in shown]
+    means = mean_texts(ranking)
+    statuses = status_texts(ranking)
+    columns: list[TableColumn[Any]] = [
+        TableColumn("point", labels, names.point),
+        TableColumn("n", [standing.n for standing in shown], "{:,}".format),
+        TableColumn("mean", shown, lambda standing: means[standing.label]),
+        TableColumn("difference", [None, *shown[1:]], _behind),
+        TableColumn("verdict", shown, lambda standing: statuses[standing.label], is_text=True),
     ]
-    is_open = any(comparison.replicates_needed for comparison in report.verdicts.comparisons)
-    is_small = any(
-        comparison.is_small and comparison.verdict != Verdict.EQUAL
-        for comparison in report.verdicts.comparisons
+    n_points = len(ranking.standings)
+    note = f"the best {n_rows} of {n_points:,} points; use --json for all"
+    return ReportTable(
+        f"Ranking by {names.result(ranking.metric)}",
+        columns,
+        note if n_rows < n_points else "",
+        styles=["good" if standing.can_be_best else "" for standing in shown],
+        points=labels,
     )
-    if is_open:
-        lines.append("n≈: replicates needed to detect the smallest relevant difference.")
-    if is_small:
-        lines.append("small, within: any difference is below the smallest relevant one.")
-    if is_open or is_small:
-        lines.append(
-            f"Smallest relevant difference: {percent(report.question.smallest.relative)} of the baseline's "
-            f"mean (for shares: of its distance from 0 or 1, at least {min_difference}), unless set with --smallest-effect."
-        )
-    undirected = [
-        comparison
-        for comparison in report.verdicts.findings
-        if comparison.verdict in (Verdict.HIGHER, Verdict.LOWER)
+
+
+def _behind(standing: Standing | None) -> str:
+    if standing is None:
+        return ""
+    if standing.chance_best is None:
+        return with_interval(standing.behind, standing.low, standing.high)
+    ends = standing.low or 0.0, standing.high or 0.0
+    return with_range(standing.behind or 0.0, *ends, standing.margin_behind)
+
+
+def percentile_tables(report: Report | None, names: Names) -> Iterator[ReportTable]:
+    """Yield the table of percentiles across runs, if any were asked for."""
+    if report is None or not report.distributions.percentiles:
+        return
+    percentiles = report.distributions.percentiles
+    shown = percentiles[:MAX_ROWS]
+    columns: list[TableColumn[Any]] = [
+        TableColumn("metric", [each.metric for each in shown], names.result),
+        TableColumn("point", [each.point for each in shown], names.point),
+        TableColumn("percentile", [each.percentile for each in shown], _level),
+        TableColumn("value", [each.value for each in shown], plain),
+        TableColumn("95 % interval", shown, partial(_interval, alpha=report.question.alpha)),
     ]
-    if undirected and (report.n_points == 2 or report.rankings):
-        name = shell.quote(undirected[0].metric)
-        lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
-    if any(comparison.found.test in EXACT for comparison in report.verdicts.comparisons):
-        lines.append("Metrics that are 0 or 1 get exact tests.")
-    if report.verdicts.saved and report.verdicts.is_reproducible:
-        saved = median(report.verdicts.saved)
-        verb = "reduced" if saved >= 0 else "increased"
-        lines.append(f"Pairing {verb} the variance by {100 * abs(saved):.0f} % (median).")
-    return lines
+    note = f"the first {MAX_ROWS} of {len(percentiles):,}; use --json for all"
+    yield ReportTable("Percentiles across runs", columns, note if percentiles[MAX_ROWS:] else "")
 
 
-def family_in_words(verdicts: Verdicts) -> str:
-    """Return the numbers of tests that the p-values are adjusted for."""
-    main, minor = verdicts.family_sizes
-    tests = "1 test" if main == 1 else f"{main:,} tests"
-    return tests if main == minor else f"{tests} ({minor:,} for minor outcomes)"
+def _level(percentile: float) -> str:
+    return "median" if percentile == 50 else f"{percentile:g}"
 
 
-def pairs_in_words(report: Report) -> str:
-    """Return a phrase for the pairs that names the property that their runs are known to share."""
-    usual = "random numbers" if report.verdicts.is_reproducible else "replicate number"
-    columns = report.question.paired_by
-    return f"pairs with the same {listed(columns) if columns else usual}"
+def _interval(estimate: Percentile, alpha: float) -> str:
+    if estimate.ci_low is None or estimate.ci_high is None:
+        return f"needs {runs_for_percentile(estimate.percentile, alpha):,} runs"
+    return f"{plain(estimate.ci_low)} to {plain(estimate.ci_high)}"
 
 
-def left_out_in_words(gap: LeftOut, names: Names = PLAIN) -> str:
-    """Return a line on runs that are excluded from the comparison."""
-    runs = "run" if gap.n == 1 else "runs"
-    return f"{names.mention(gap.point)}: {gap.n} {runs} {why_left_out(gap, names)}"
+def tradeoff_tables(report: Report, names: Names) -> Iterator[ReportTable]:
+    """Yield the table of a trade-off, if it has prices."""
+    tradeoff = report.tradeoff
+    if tradeoff is None or not tradeoff.is_priced:
+        return
+    options = tradeoff.options[:MAX_ROWS]
+    labels = [option.label for option in options]
+    cost, effect = map(names.result, tradeoff.metrics)
+    columns: list[TableColumn[Any]] = [
+        TableColumn("point", labels, names.point),
+        TableColumn(cost, [tradeoff.means(option)[0] for option in options], plain),
+        TableColumn(effect, [tradeoff.means(option)[1] for option in options], "{:,.5g}".format),
+        TableColumn("cost per unit", options, partial(_price, tradeoff)),
+        TableColumn("verdict", options, partial(_place_at_frontier, names), is_text=True),
+    ]
+    yield ReportTable(f"{cost} against {effect}", columns, points=labels)
 
 
-def why_left_out(gap: LeftOut, names: Names = PLAIN) -> str:
-    """Return the reason why some runs are excluded from the comparison."""
-    if gap.compared_with is not None:
-        other = names.mention(gap.compared_with)
-        return f"without a partner, only from the comparison with {other}"
-    state = gap.state if gap.state in LOST else f"not finished ({gap.state})"
-    return f"{state}: {gap.error}" if gap.error else state
+def _price(tradeoff: TradeOff, option: Option) -> str:
+    price, interval = price_of(tradeoff, option)
+    return f"{price} ({interval})" if interval else price
+
+
+def _place_at_frontier(names: Names, option: Option) -> str:
+    if option.dominated_by:
+        return f"dominated by {names.point(option.dominated_by)}"
+    return "on the frontier" if option.is_on_frontier else "best at no price"

@@ -13,6 +13,7 @@ The cells express the same claims as the sentences (`sweeps/slices.py`), so the 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
 from quorumlab.sim_core.answers.sweeps.clauses import (
     condition_in_words,
@@ -20,7 +21,7 @@ from quorumlab.sim_core.answers.sweeps.clauses import (
     with_source_of_means,
 )
 from quorumlab.sim_core.answers.sweeps.sentences import absence_in_words
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.sweeps.curve_claims import (
     CurveClaim,
@@ -53,13 +54,15 @@ def shapes_table(sweep: Sweep) -> ReportTable | None:
     responses.sort(key=lambda response: response.metric not in shown)
     if not layout.is_grid or not 1 < len(layout.factors) <= MAX_FACTORS or len(responses) < 2:
         return None
-    axes = layout.order_of_sweep
-    rows = [
-        Row(response.metric, [_cell(layout, response, axis) for axis in axes])
-        for response in responses[:MAX_OUTCOMES]
+    responses = responses[:MAX_OUTCOMES]
+    outcomes = TableColumn("outcome", [response.metric for response in responses], is_text=True)
+    shapes = [
+        TableColumn(
+            _head(layout.factors[axis]), responses, partial(_cell, layout, axis), is_text=True
+        )
+        for axis in layout.order_of_sweep
     ]
-    heads = ["outcome", *(_head(layout.factors[axis]) for axis in axes)]
-    return ReportTable("Shapes, with the means at their ends", heads, rows, has_words=True)
+    return ReportTable("Shapes, with the means at their ends", [outcomes, *shapes])
 
 
 def _head(factor: Factor) -> str:
@@ -70,7 +73,7 @@ def _head(factor: Factor) -> str:
     )
 
 
-def _cell(layout: Layout, response: Response, axis: int) -> str:
+def _cell(layout: Layout, axis: int, response: Response) -> str:
     factor = layout.factors[axis]
     effect = response.effects[axis]
     claims = claims_on(response, axis)

@@ -5,20 +5,26 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.sweeps.clauses import condition_in_words
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import FAILED, ReportTable, TableColumn
+from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.sweeps.effect import (
     MAX_PANELS,
+    FactorEffect,
     Response,
     Sweep,
 )
 from quorumlab.sim_core.inference.sweeps.joining import conditions_of_block
+from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import balanced_groups, varying_axes
+from quorumlab.sim_core.inference.sweeps.surface import Curve
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.text.formatting import (
     distinct,
@@ -36,6 +42,29 @@ MAX_FACTORS = 8
 PARTLY = "~"
 
 
+class GroupMean(NamedTuple):
+    """The mean of a group of points, and what its runs lack."""
+
+    value: float
+    """The mean of the points whose values are finite, or NaN if there are none."""
+    limit: float | None
+    """The sum of the infinite values, if there are any."""
+    is_partial: bool
+    """Whether `value` is shown, although some runs or points are missing from it."""
+    has_runs: bool
+    has_failures: bool
+
+    def text(self, form: str) -> str:
+        """Return the mean in a format such as `.2f`, or the reason why there is none."""
+        if self.limit is not None:
+            return str(self.limit)
+        if not self.has_runs:
+            return "-"
+        if math.isnan(self.value) and self.has_failures:
+            return FAILED
+        return f"{PARTLY if self.is_partial else ''}{self.value:z{form}}"
+
+
 def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
     """Return a table of the outcomes over one factor, or of the leading outcome over several.
 
@@ -47,45 +76,29 @@ def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> 
         return _over_each_factor(sweep, first)
     if len(layout.factors) > 2 and not layout.is_one_block:
         return _along_lines(sweep, first)
-    table = _curve(sweep, intervals) if len(layout.factors) == 1 else _map(sweep, first)
-    if any(PARTLY in cell for row in table.rows for cell in row.cells):
-        return table._replace(title=f"{table.title} ({PARTLY} some values are missing)")
-    return table
+    return _curve(sweep, intervals) if len(layout.factors) == 1 else _map(sweep, first)
 
 
-def _means(
-    response: Response, groups: Sequence[Sequence[str]], size: int = 1
-) -> tuple[list[float], list[str]]:
-    """Return the mean of each group of points as a number and as text. A full group has `size` points."""
+def _mean_of_group(response: Response, labels: Sequence[str], size: int = 1) -> GroupMean:
+    """Return the mean of some points. A full group has `size` points."""
     points = response.column.points
-    infinities = {
-        label: points[label].array[np.isinf(points[label].array)].tolist()
-        for group in groups
-        for label in group
-    }
-    finite = {
-        label: values
-        for label, values in response.column.finite.items()
-        if not infinities.get(label)
-    }
-    known = ([mean_of(finite[label]) for label in group if label in finite] for group in groups)
-    means = [mean_of(np.array(point_means)) if point_means else math.nan for point_means in known]
-    form = number_format(means)
-    texts = []
-    for mean, group in zip(means, groups, strict=True):
-        limits = [value for label in group for value in infinities[label]]
-        if limits:
-            texts.append(str(sum(limits)))
-        elif math.isnan(mean):
-            outcomes = {str(value) for label in group for value in points[label].values()}
-            texts.append("failed" if "None" in outcomes else min(outcomes, default="-"))
-        else:
-            n_whole = sum(
-                len(finite[label]) == len(points[label]) for label in group if label in finite
-            )
-            mark = PARTLY if n_whole < size else ""
-            texts.append(f"{mark}{mean:z{form}}")
-    return means, texts
+    finite = response.column.finite
+    infinities = {label: points[label].array[np.isinf(points[label].array)] for label in labels}
+    limits = [value for label in labels for value in infinities[label].tolist()]
+    known = [label for label in labels if label in finite and not len(infinities[label])]
+    n_whole = sum(len(finite[label]) == len(points[label]) for label in known)
+    return GroupMean(
+        mean_of(np.array([mean_of(finite[label]) for label in known])) if known else math.nan,
+        sum(limits) if limits else None,
+        is_partial=bool(known) and not limits and n_whole < size,
+        has_runs=any(points[label] for label in labels),
+        has_failures=any(None in points[label].values() for label in labels),
+    )
+
+
+def _on_missing(means: Sequence[GroupMean]) -> str:
+    """Return the end of a title that explains the mark of partial means, if there are any."""
+    return f" ({PARTLY} some values are missing)" if any(mean.is_partial for mean in means) else ""
 
 
 def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
@@ -99,59 +112,59 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
         }
         shown = [response for response in shown if response.metric in kept]
     labels = [sweep.layout.labels[cell] for cell in np.argsort(sweep.layout.codes[:, 0])]
-    groups = [[label] for label in labels]
-    columns = list[tuple[str, list[str]]]()
+    columns: list[TableColumn[Any]] = [TableColumn(factor.short_name, factor.levels, factor.text)]
+    all_means = []
+    has_margins = False
     for response in shown:
-        means, texts = _means(response, groups)
-        columns.append((response.metric, texts))
-        if len(shown) <= MAX_WITH_MARGINS:
-            columns += _beside(response, labels, means, intervals)
+        means = [_mean_of_group(response, [label]) for label in labels]
+        all_means += means
+        values = [mean.value for mean in means]
+        form = number_format(values)
+        columns.append(TableColumn(response.metric, means, partial(GroupMean.text, form=form)))
+        if len(shown) > MAX_WITH_MARGINS:
+            continue
+        if response.groups is not None:
+            columns.append(_runs_above(response, labels, response.groups.cut))
+        elif intervals and (margins := _margins(response, labels, form, intervals)):
+            columns.append(margins)
+            has_margins = True
         # Bars have no axis, so they start at 0. They are for the first outcome alone.
-        least = min((mean for mean in means if not math.isnan(mean)), default=-math.inf)
-        if response is shown[0] and len(shown) <= MAX_WITH_MARGINS and least >= 0:
-            columns.append(("", [_bar(mean, np.nanmax(means)) for mean in means]))
-    heads, cells = zip(*columns, strict=True)
-    rows = [
-        Row(factor.text(level), row_cells, values=[mean])
-        for level, mean, *row_cells in zip(
-            factor.levels, _means(sweep.lead, groups)[0], *cells, strict=True
-        )
-    ]
-    title = "Means, ± their 95 % margin of error" if "±" in heads else "Means"
-    optional = ["", *(response.metric for response in reversed(shown[MAX_WITH_MARGINS:])), "±"]
-    return ReportTable(title, [factor.short_name, *heads], rows, optional=optional)
+        least = min((value for value in values if not math.isnan(value)), default=-math.inf)
+        if response is shown[0] and least >= 0:
+            bar = partial(_bar, largest=np.nanmax(values))
+            columns.append(TableColumn("", values, bar, is_text=True))
+    title = "Means, ± their 95 % margin of error" if has_margins else "Means"
+    return ReportTable(
+        title + _on_missing(all_means),
+        columns,
+        means=[[_mean_of_group(sweep.lead, [label]).value] for label in labels],
+        optional=["", *(response.metric for response in reversed(shown[MAX_WITH_MARGINS:])), "±"],
+    )
 
 
-def _beside(
+def _runs_above(response: Response, labels: Sequence[str], cut: float) -> TableColumn[float | None]:
+    """Return the share of each point's runs that lie in the upper of two groups."""
+    finite = response.column.finite
+    shares = [float((finite[label] > cut).mean()) if label in finite else None for label in labels]
+    return TableColumn(
+        f"runs above {cut:,.12g}", shares, lambda share: "-" if share is None else percent(share)
+    )
+
+
+def _margins(
     response: Response,
     labels: Sequence[str],
-    means: Sequence[float],
+    form: str,
     intervals: Mapping[str, Mapping[str, Interval]],
-) -> list[tuple[str, list[str]]]:
-    """Return the column that says how far runs lie from their mean, if they do."""
-    column = response.column
-    finite = response.column.finite
-    if response.groups is not None:
-        cut = response.groups.cut
-        shares = [
-            percent(float((finite[label] > cut).mean())) if label in finite else "-"
-            for label in labels
-        ]
-        return [(f"runs above {cut:,.12g}", shares)]
-    margins = [
-        intervals[label][response.metric].half_width if intervals else None for label in labels
-    ]
-    if (
-        max(filter(None, margins), default=0) <= 1e-9 * response.size
-        or column.is_binary
-        or column.are_copies
-    ):
-        return []
-    form = number_format(means)
-    largest = max(filter(None, margins))
-    if not f"{largest:{form}}".strip("0.,"):  # the means have too few digits to show it
+) -> TableColumn[float | None] | None:
+    """Return the margins of error in the format `form` of their means, if the runs vary."""
+    margins = [intervals[label][response.metric].half_width for label in labels]
+    largest = max(filter(None, margins), default=0)
+    if largest <= 1e-9 * response.size or response.column.is_binary or response.column.are_copies:
+        return None
+    if format(largest, form) == format(0.0, form):  # the means have too few digits to show it
         form = ".1g"
-    return [("±", ["-" if margin is None else f"{margin:{form}}" for margin in margins])]
+    return TableColumn("±", margins, lambda margin: "-" if margin is None else f"{margin:{form}}")
 
 
 def _bar(mean: float, largest: float) -> str:
@@ -170,10 +183,13 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
     groups: list[list[str]] = [[] for _ in range(len(down.levels) * width)]
     for label, codes in zip(layout.labels, layout.codes, strict=True):
         groups[codes[row] * width + codes[column]].append(label)
-    means, texts = _means(first, groups, math.prod(len(other.levels) for other in others))
-    rows = [
-        Row(down.text(level), texts[start : start + width], values=means[start : start + width])
-        for level, start in zip(down.levels, range(0, len(groups), width), strict=True)
+    size = math.prod(len(other.levels) for other in others)
+    means = [_mean_of_group(first, group, size) for group in groups]
+    values = [mean.value for mean in means]
+    text = partial(GroupMean.text, form=number_format(values))
+    columns = [
+        TableColumn(across.text(level), means[place::width], text)
+        for place, level in enumerate(across.levels)
     ]
     over = f" over all {some([other.short_name for other in others])}" if others else ""
     name = f"Means of {first.column.words}" if first.column.is_derived else f"Mean {first.metric}"
@@ -186,7 +202,11 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
         title += (
             f". The mean of {some(repeated)} is repeated for each value of a setting that it lacks"
         )
-    return ReportTable(title, [down.short_name, *map(across.text, across.levels)], rows)
+    return ReportTable(
+        title + _on_missing(means),
+        [TableColumn(down.short_name, down.levels, down.text), *columns],
+        means=[values[start : start + width] for start in range(0, len(values), width)],
+    )
 
 
 def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
@@ -203,66 +223,74 @@ def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
     means = [(curve.means.values * curve.surface.scale).tolist() for curve in curves]
     all_means = [value for curve_means in means for value in curve_means]
     form = number_format(all_means)
-    rows = []
-    for curve, values in list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]:
-        codes = curve.surface.codes
-        factors = sweep.layout.factors
-        others = [
-            codes[other.cells]
-            for other in curves
-            if other.axis == curve.axis and other is not curve
-        ]
-        conditions = (
-            conditions_of_block(factors, codes[curve.cells], others, curve.axis) if others else []
-        )
-        where = " and ".join(
-            condition_in_words(sweep.layout, condition) for condition in conditions
-        )
-        line = "".join(
-            BLOCKS[round(7 * _part(value, min(all_means), max(all_means)))] for value in values
-        )
-        ends = [
-            f"{values[end]:z{form}} at {curve.factor.text(curve.levels[end])}" for end in (0, -1)
-        ]
-        name = f"{curve.factor.short_name}, where {where}" if where else curve.factor.short_name
-        averaged = [
-            factors[axis].short_name
-            for axis in varying_axes(codes[curve.cells])
-            if axis != curve.axis
-        ]
-        if averaged:
-            name += f" (mean over {some(averaged)})"
-        rows.append(Row(name, [ends[0], line[:BAR], ends[1]]))
-    some_only = f" (the first {len(rows)} of {len(curves)})" if len(rows) < len(curves) else ""
-    title = f"Means of {first.column.words} along each factor{some_only}"
-    return ReportTable(title, ("factor", "from", "", "to"), rows)
+    shown = list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]
+
+    def end(place: int, line: tuple[Curve, list[float]]) -> str:
+        curve, values = line
+        return f"{values[place]:z{form}} at {curve.factor.text(curve.levels[place])}"
+
+    columns: list[TableColumn[Any]] = [
+        TableColumn("factor", curves[: len(shown)], partial(_line_name, sweep.layout, curves)),
+        TableColumn("from", shown, partial(end, 0)),
+        TableColumn("", means[: len(shown)], partial(_sparkline, among=all_means), is_text=True),
+        TableColumn("to", shown, partial(end, -1)),
+    ]
+    some_only = f" (the first {len(shown)} of {len(curves)})" if len(shown) < len(curves) else ""
+    return ReportTable(f"Means of {first.column.words} along each factor{some_only}", columns)
+
+
+def _line_name(layout: Layout, curves: Sequence[Curve], curve: Curve) -> str:
+    """Return the factor of a curve, with what tells it from the other `curves` along that factor."""
+    codes = curve.surface.codes
+    factors = layout.factors
+    others = [
+        codes[other.cells] for other in curves if other.axis == curve.axis and other is not curve
+    ]
+    conditions = (
+        conditions_of_block(factors, codes[curve.cells], others, curve.axis) if others else []
+    )
+    where = " and ".join(condition_in_words(layout, condition) for condition in conditions)
+    name = f"{curve.factor.short_name}, where {where}" if where else curve.factor.short_name
+    averaged = [
+        factors[axis].short_name for axis in varying_axes(codes[curve.cells]) if axis != curve.axis
+    ]
+    return f"{name} (mean over {some(averaged)})" if averaged else name
 
 
 def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:
-    main_effects = sorted(
+    effects = sorted(
         (effect for effect in first.effects if effect.means), key=lambda effect: -effect.share
     )
-    all_means = [mean.value for effect in main_effects for mean in effect.means]
-    rows = []
-    for effect in main_effects[:MAX_FACTORS]:
-        factor = sweep.layout.factors[sweep.layout.axis(effect.factors[0])]
-        values = [mean.value for mean in effect.means]
-        line = "".join(
-            BLOCKS[round(7 * _part(value, min(all_means), max(all_means)))] for value in values
+    all_means = [mean.value for effect in effects for mean in effect.means]
+    shown = effects[:MAX_FACTORS]
+    factors = [sweep.layout.factor(effect.factors[0]) for effect in shown]
+    means = [[mean.value for mean in effect.means] for effect in shown]
+
+    def end(place: int, factor: Factor) -> str:
+        return (
+            plain(factor.levels[place]) if factor.is_number else factor.text(factor.levels[place])
         )
-        ends = map(
-            plain if factor.is_number else factor.text, (factor.levels[0], factor.levels[-1])
-        )
-        span = " to ".join(distinct([min(values), max(values)]))
-        share = percent(round(effect.share, 2))
-        rows.append(Row(factor.short_name, [next(ends), line[:BAR], next(ends), span, share]))
-    some_only = (
-        f" (the strongest {len(rows)} of {len(main_effects)})"
-        if len(rows) < len(main_effects)
-        else ""
-    )
-    heads = "factor", "from", "", "to", first.metric, "share of the variance"
-    return ReportTable(f"Mean {first.metric} over each factor by itself{some_only}", heads, rows)
+
+    columns: list[TableColumn[Any]] = [
+        TableColumn("factor", [factor.short_name for factor in factors]),
+        TableColumn("from", factors, partial(end, 0)),
+        TableColumn("", means, partial(_sparkline, among=all_means), is_text=True),
+        TableColumn("to", factors, partial(end, -1)),
+        TableColumn(first.metric, means, _span),
+        TableColumn("share of the variance", [round(effect.share, 2) for effect in shown], percent),
+    ]
+    some_only = f" (the strongest {len(shown)} of {len(effects)})" if effects[MAX_FACTORS:] else ""
+    return ReportTable(f"Mean {first.metric} over each factor by itself{some_only}", columns)
+
+
+def _span(values: Sequence[float]) -> str:
+    return " to ".join(distinct([min(values), max(values)]))
+
+
+def _sparkline(values: Sequence[float], among: Sequence[float]) -> str:
+    """Return a block for each of the first values, on the scale of all values `among`."""
+    low, high = min(among), max(among)
+    return "".join(BLOCKS[round(7 * _part(value, low, high))] for value in values[:BAR])
 
 
 def _part(value: float, low: float, high: float) -> float:
@@ -271,24 +299,31 @@ def _part(value: float, low: float, high: float) -> float:
 
 def effects_table(sweep: Sweep, names: Names) -> ReportTable:
     """Return the effect of each factor on each metric that varies, and the interactions that are shown."""
-    rows = [
-        Row(
-            names.result(effect.metric),
-            [
-                " × ".join(
-                    names.factor(name, sweep.layout.short_name(name)) for name in effect.factors
-                ),
-                percent(round(effect.share, 3)),
-                "not tested" if effect.p_holm is None else probability(effect.p_holm),
-                f"{effect.shape} (caution)" if effect.cautions else str(effect.shape),
-            ],
-            "other" if effect.is_shown else "",
-        )
+    effects = [
+        effect
         for response in sweep.responses
         for effect in response.effects
         if response.constant is None and (effect.is_shown or len(effect.factors) == 1)
     ]
+
+    def product(factors: Sequence[str]) -> str:
+        return " × ".join(names.factor(name, sweep.layout.short_name(name)) for name in factors)
+
+    columns: list[TableColumn[Any]] = [
+        TableColumn("metric", [effect.metric for effect in effects], names.result),
+        TableColumn("factors", [effect.factors for effect in effects], product),
+        TableColumn("share", [round(effect.share, 3) for effect in effects], percent),
+        TableColumn("p", [effect.p_holm for effect in effects], _p_value),
+        TableColumn("shape", effects, _shape, is_text=True),
+    ]
     note = "share: of the variance of the runs. The smaller p is, the less plausible it is that chance alone explains an effect; p is corrected for all other tests of effects"
-    return ReportTable(
-        "Effects of the factors", ("metric", "factors", "share", "p", "shape"), rows, note
-    )
+    styles = ["other" if effect.is_shown else "" for effect in effects]
+    return ReportTable("Effects of the factors", columns, note, styles)
+
+
+def _p_value(p: float | None) -> str:
+    return "not tested" if p is None else probability(p)
+
+
+def _shape(effect: FactorEffect) -> str:
+    return f"{effect.shape} (caution)" if effect.cautions else str(effect.shape)

@@ -10,8 +10,6 @@ from quorumlab.sim_core.settings.factors import Factor
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.formatting import digits_of, percent, plain, some
 
-HEADS = ("parameter", "mean", "95 % interval", "prior's 95 % range")
-
 
 def short(key: str) -> str:
     """Return a key as sentences and charts name it."""
@@ -36,21 +34,42 @@ class Estimate:
     prior_low: float | None = None
     prior_high: float | None = None
 
-    @property
-    def cells(self) -> tuple[str, str, str, str]:
-        """The parameter's row in a table with `HEADS`."""
-        name = f"{self.key} (noise)" if self.is_noise else short(self.key)
-        if self.shares or self.mean is None or self.low is None or self.high is None:
-            likeliest = sorted(self.shares.items(), key=lambda each: -each[1])
-            chances = ", ".join(f"{value}: {percent(share)}" for value, share in likeliest[:4])
-            if rest := [share for _, share in likeliest[4:]]:
-                chances += f", {len(rest)} more: {percent(sum(rest))}"
-            chances = f"chances of {chances}"
-            return name, plain(self.mean), chances, f"{len(self.shares)} values"
-        half = (self.high - self.low) / 2
-        form = f",.{digits_of(half)}f" if 1e-5 < half < 1e9 else ".6g"
-        prior = f"{plain(self.prior_low)} to {plain(self.prior_high)}"
-        return name, f"{self.mean:{form}}", f"{self.low:{form}} to {self.high:{form}}", prior
+
+def name_of(estimate: Estimate) -> str:
+    """Return the name of a parameter in sentences and tables."""
+    return f"{estimate.key} (noise)" if estimate.is_noise else short(estimate.key)
+
+
+def mean_in_words(estimate: Estimate) -> str:
+    """Return the mean of a parameter, with the digits that its interval supports."""
+    form = _number_format(estimate)
+    return plain(estimate.mean) if form is None else f"{estimate.mean:{form}}"
+
+
+def spread_in_words(estimate: Estimate) -> str:
+    """Return the interval of a parameter, or the chances of its likeliest values."""
+    if form := _number_format(estimate):
+        return f"{estimate.low:{form}} to {estimate.high:{form}}"
+    likeliest = sorted(estimate.shares.items(), key=lambda each: -each[1])
+    chances = ", ".join(f"{value}: {percent(share)}" for value, share in likeliest[:4])
+    if rest := [share for _, share in likeliest[4:]]:
+        chances += f", {len(rest)} more: {percent(sum(rest))}"
+    return f"chances of {chances}"
+
+
+def prior_in_words(estimate: Estimate) -> str:
+    """Return the range of a parameter's prior, or the number of its values."""
+    if _number_format(estimate) is None:
+        return f"{len(estimate.shares)} values"
+    return f"{plain(estimate.prior_low)} to {plain(estimate.prior_high)}"
+
+
+def _number_format(estimate: Estimate) -> str | None:
+    """Return the format that suits a parameter's interval, or None if it has chances instead."""
+    if estimate.shares or estimate.mean is None or estimate.low is None or estimate.high is None:
+        return None
+    half = (estimate.high - estimate.low) / 2
+    return f",.{digits_of(half)}f" if 1e-5 < half < 1e9 else ".6g"
 
 
 @dataclass(frozen=True)
@@ -119,11 +138,10 @@ class Calibration:
     def statements(self) -> list[str]:
         """The answer: a sentence for each parameter, and one on the fit."""
         found = [
-            f"{name} has {interval}"
+            f"{name_of(each)} has {spread_in_words(each)}"
             if each.shares
-            else f"{name} is {mean} (95 % interval {interval})"
+            else f"{name_of(each)} is {mean_in_words(each)} (95 % interval {spread_in_words(each)})"
             for each in self.estimates
-            for name, mean, interval, _ in [each.cells]
             if not each.is_noise
         ]
         return [*found, self.coverage] if self.predictions else found

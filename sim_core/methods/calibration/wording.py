@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings, NextStep
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.statements import Answer, Statement
-from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
 from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.methods.calibration.findings import (
-    HEADS,
     Calibration,
     Estimate,
     RoundProgress,
+    mean_in_words,
+    name_of,
+    prior_in_words,
     short,
+    spread_in_words,
 )
 from quorumlab.sim_core.methods.wording import as_limitation
 from quorumlab.sim_core.results.series.steps import StepsOf
@@ -80,29 +84,32 @@ def _round_metrics(found: RoundProgress, keys: Mapping[str, str]) -> dict[str, f
     return {name: value for name, value in figures.items() if value is not None}
 
 
-def _row_of(estimate: Estimate, names: Names) -> Row:
-    name, *cells = estimate.cells
-    return Row(name if estimate.is_noise else names.factor(estimate.key, name), cells)
-
-
 def _tables(fit: Calibration, names: Names) -> Iterator[ReportTable]:
-    yield ReportTable("Fitted parameters", HEADS, [_row_of(each, names) for each in fit.estimates])
-    rows = [
-        Row(
-            names.result(each.metric),
-            [
-                "" if each.time is None else f"{each.time:g}",
-                f"{each.observed:,.6g}",
-                plain(each.p50),
-                f"{plain(each.p2_5)} to {plain(each.p97_5)}",
-            ],
+    def name(estimate: Estimate) -> str:
+        return (
+            name_of(estimate)
+            if estimate.is_noise
+            else names.factor(estimate.key, name_of(estimate))
         )
-        for each in fit.predictions[:MAX_ROWS]
+
+    columns: list[TableColumn[Any]] = [
+        TableColumn("parameter", fit.estimates, name),
+        TableColumn("mean", fit.estimates, mean_in_words),
+        TableColumn("95 % interval", fit.estimates, spread_in_words),
+        TableColumn("prior's 95 % range", fit.estimates, prior_in_words),
     ]
-    is_cut = len(rows) < len(fit.predictions)
-    few = f"the first {MAX_ROWS}; see calibration.json for all" if is_cut else ""
-    heads = ("metric", fit.time, "observed", "predicted median", "95 % band")
-    yield ReportTable("Data and predictions", heads, rows, few)
+    yield ReportTable("Fitted parameters", columns)
+    shown = fit.predictions[:MAX_ROWS]
+    columns = [
+        TableColumn("metric", [each.metric for each in shown], names.result),
+        TableColumn(fit.time, shown, lambda each: "" if each.time is None else f"{each.time:g}"),
+        TableColumn("observed", [each.observed for each in shown], "{:,.6g}".format),
+        TableColumn("predicted median", [each.p50 for each in shown], plain),
+        TableColumn("95 % band", shown, lambda each: f"{plain(each.p2_5)} to {plain(each.p97_5)}"),
+    ]
+    is_cut = len(shown) < len(fit.predictions)
+    note = f"the first {MAX_ROWS}; see calibration.json for all" if is_cut else ""
+    yield ReportTable("Data and predictions", columns, note)
 
 
 def _methods(fit: Calibration, config: ExperimentConfig) -> Iterator[Sentence]:

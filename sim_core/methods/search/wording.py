@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import Any
 
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import settings_in_words
 from quorumlab.sim_core.answers.statements import Answer, Statement
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor, factors_of_runs
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.search.report import Optimisation, verdict
@@ -85,26 +87,23 @@ def shown_trials(found: Optimisation) -> list[Trial]:
 def best_trials(found: Optimisation, names: Names) -> ReportTable:
     """Return a table of the best trials with their settings and results."""
     shown = shown_trials(found)
-    heads = ["trial", *map(names.factor, found.keys, short_keys(found.keys))]
-    factors = [
-        Factor(plain_name(key), tuple(trial.row[place] for trial in shown))
-        for place, key in enumerate(found.keys)
-    ]
-    rows = []
+    columns: list[TableColumn[Any]] = [TableColumn("trial", [trial.label for trial in shown])]
+    for place, (key, short) in enumerate(zip(found.keys, short_keys(found.keys), strict=True)):
+        factor = Factor(plain_name(key), tuple(trial.row[place] for trial in shown))
+        setting = partial(_setting, factor, names)
+        columns.append(TableColumn(names.factor(key, short), factor.values, setting))
     for metric in found.aim.metrics:
-        heads += [names.result(metric), "fresh"] if found.fresh else [names.result(metric)]
-    for trial in shown:
-        cells = [_cell(*pair, names) for pair in zip(factors, trial.row, strict=True)]
-        for metric in found.aim.metrics:
-            cells.append(in_words(trial.means.get(metric)))
-            if found.fresh:
-                cells.append(in_words(found.fresh.get(trial.label, {}).get(metric)))
-        rows.append(Row(trial.label, cells, "good" if trial == found.best else ""))
+        means = [trial.means.get(metric) for trial in shown]
+        columns.append(TableColumn(names.result(metric), means, in_words))
+        if found.fresh:
+            fresh = [found.fresh.get(trial.label, {}).get(metric) for trial in shown]
+            columns.append(TableColumn("fresh", fresh, in_words))
     few = f" ({len(shown)} of {len(found.trials)})" if len(shown) < len(found.trials) else ""
-    return ReportTable(f"trials{few}: mean ± 95 % confidence interval", heads, rows)
+    styles = ["good" if trial == found.best else "" for trial in shown]
+    return ReportTable(f"trials{few}: mean ± 95 % confidence interval", columns, styles=styles)
 
 
-def _cell(factor: Factor, value: object, names: Names) -> str:
+def _setting(factor: Factor, names: Names, value: object) -> str:
     if isinstance(value, float):
         return f"{value:.4g}"
     return names.value(factor, value, str(value))

@@ -139,17 +139,15 @@ def main_figure(figures: Mapping[str, Any]) -> Estimate:
     return found
 
 
-def cells_of(figures: Mapping[str, Estimate | float | None]) -> list[str]:
-    """Return the figures of a factor as text, with their intervals."""
+def figure_in_words(figures: Mapping[str, Estimate | float | None], field: str) -> str:
+    """Return one of the figures of a factor as text, with its interval."""
+    figure = figures[field]
     if main_figure(figures).value is None:
-        return ["unknown"] * len(figures)
-    return [
-        plain(each.value)
-        + ("" if each.low is None else f" ({plain(each.low)} to {plain(each.high)})")
-        if isinstance(each, Estimate)
-        else plain(each)
-        for each in figures.values()
-    ]
+        return "unknown"
+    if not isinstance(figure, Estimate):
+        return plain(figure)
+    interval = "" if figure.low is None else f" ({plain(figure.low)} to {plain(figure.high)})"
+    return plain(figure.value) + interval
 
 
 def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.statements import Answer, Statement
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.methods.sensitivity.stored import (
     HEADINGS,
     Sensitivity,
     by_importance,
-    cells_of,
+    figure_in_words,
     in_words,
     main_figure,
     withheld,
@@ -63,14 +65,16 @@ def sensitivity_tables(found: Sensitivity, names: Names) -> list[ReportTable]:
     """Return the figures of each factor, a table for each metric."""
     tables = []
     for metric, (_, factors) in found.metrics.items():
-        figures = by_importance(factors)
-        rows = [
-            Row(names.factor(key, key.removeprefix("parameters.")), cells_of(own))
-            for key, own in figures
+        keys, figures = zip(*by_importance(factors), strict=True)
+        first = TableColumn(
+            "factor", keys, lambda key: names.factor(key, key.removeprefix("parameters."))
+        )
+        columns = [
+            TableColumn(HEADINGS[field], figures, partial(figure_in_words, field=field))
+            for field in figures[0]
         ]
-        heads = ["factor", *(HEADINGS[field] for field in figures[0][1])]
         title = f"Sensitivity of {names.result(metric)}, with 95 % intervals"
-        tables.append(ReportTable(title, heads, rows))
+        tables.append(ReportTable(title, [first, *columns]))
     return tables
 
 

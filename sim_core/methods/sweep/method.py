@@ -8,14 +8,10 @@ from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.tables import percentile_tables
 from quorumlab.sim_core.answers.documents import document_of
 from quorumlab.sim_core.answers.findings import Charts, Findings, NextStep
-from quorumlab.sim_core.answers.of_points import (
-    compared,
-    findings_of_points,
-    of_slice,
-    percentile_tables,
-)
+from quorumlab.sim_core.answers.of_points import compared, findings_of_points, of_slice
 from quorumlab.sim_core.answers.point_tables import main_means
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.figures.charts.sections import Section

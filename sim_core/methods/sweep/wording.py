@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from quorumlab.sim_core.answers.comparisons.tables import family_in_words
+from quorumlab.sim_core.answers.comparisons.legends import family_in_words
 from quorumlab.sim_core.answers.sweeps.sentences import on_response
 from quorumlab.sim_core.inference.differences import SignificanceTest
 from quorumlab.sim_core.inference.factors import Factor

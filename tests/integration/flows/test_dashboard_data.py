@@ -28,7 +28,11 @@ def test_postgresql_gives_the_same_answers(postgres: Postgres, tmp_path: Path) -
     with open_ledger(tmp_path / "postgresql") as one, open_ledger(tmp_path / "sqlite") as other:
         runs = run_table(other, NAME)
         assert run_table(one, NAME).drop(columns="seconds").equals(runs.drop(columns="seconds"))
-        assert SoFar(one, NAME).findings.tables(PLAIN) == SoFar(other, NAME).findings.tables(PLAIN)
+        ours, theirs = (
+            [(t.title, t.heads, t.cells) for t in SoFar(ledger, NAME).findings.tables(PLAIN)]
+            for ledger in (one, other)
+        )
+        assert ours == theirs
         ids = [run_table(ledger, NAME)["id"].tolist()[0] for ledger in (one, other)]
         for question, arguments in ((proposals, (0, 100)), (votes, (0, 0, 30))):
             first, second = (

@@ -16,7 +16,7 @@ from streamlit.testing.v1 import AppTest
 import quorumlab
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.statements import Answer, Statement
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.methods import choice
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import Round
@@ -46,7 +46,9 @@ class Bisection(Method):
         return Findings(
             Answer("Where is the root?", (Statement(f"y is 0 between {low} and {high}"),), ()),
             warnings=[Doubt("one-root", WARNING, ("y",), "Sweep x")],
-            tables=lambda _: [ReportTable("Bracket", ["end", "x"], [Row("lower end", [str(low)])])],
+            tables=lambda _: [
+                ReportTable("Bracket", [TableColumn("end", ["lower end"]), TableColumn("x", [low])])
+            ],
             charts=lambda _: [("Values", {"values": chart})],
             methods=["We halved the interval."],
             documents={"root.json": [low, high]},

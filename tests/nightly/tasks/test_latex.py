@@ -8,7 +8,7 @@ import pytest
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import NOT_COMPARED
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.text.latex import ACCENTS, SIGNS
 from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData
@@ -27,7 +27,7 @@ TEXTS = [
 
 @pytest.mark.skipif(not shutil.which("pdflatex"), reason="needs pdflatex")
 def test_paper_compiles(tmp_path):
-    tables = [ReportTable(text, (text, text), [Row(text, [text])] * 2) for text in TEXTS]
+    tables = [ReportTable(text, [TableColumn(text, [text] * 2)] * 2) for text in TEXTS]
     methods = Methods(" ".join(TEXTS), [*REFERENCES.values(), "[x"])
     subject = ReportData("t", [], [], [], Findings(NOT_COMPARED, tables=tables), methods)
     write_paper(subject, "a\nb", tmp_path)

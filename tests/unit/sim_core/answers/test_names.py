@@ -4,7 +4,7 @@ from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.of_changes import findings_of_changes
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.answers.point_tables import with_factor_columns
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.changes.regression import compare_versions
 from quorumlab.sim_core.inference.factors import points_from
 from quorumlab.sim_core.inference.question import Question
@@ -18,9 +18,10 @@ def words_of(points):
 
 
 def table_of(points):
-    table = ReportTable("", ["point", "y"], [Row(label, ["7"], point=label) for label in points])
+    columns = [TableColumn("point", list(points)), TableColumn("y", [7] * len(points))]
+    table = ReportTable("", columns, points=list(points))
     shown = with_factor_columns(table, words_of(points))
-    return [list(shown.heads), *([row.name, *row.cells] for row in shown.rows)]
+    return [shown.heads, *map(list, shown.cells)]
 
 
 GRID = {

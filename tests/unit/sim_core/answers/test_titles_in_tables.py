@@ -30,7 +30,7 @@ def subject_of(meanings, label=None, part_of=None):
 
 
 def first_column(subject):
-    return [row.name for row in subject.tables[0].rows]
+    return subject.tables[0].columns[0].cells
 
 
 def test_tables_show_titles_as_text(tmp_path):
@@ -39,15 +39,15 @@ def test_tables_show_titles_as_text(tmp_path):
     tables = {table.title: table for table in subject.tables}
     assert subject.tables[0].heads == ("point", "Wait τ <b>")
     assert first_column(subject)[1:3] == [r"First \in, Load, $5 {} 2", "rule lifo, Load, $5 {} 1"]
-    effects = tables["Effects of the factors"].rows
-    assert [row.cells[0] for row in effects][:2] == ["Load, $5 {}", "rule"]
+    effects = tables["Effects of the factors"]
+    assert effects.columns[1].cells[:2] == ["Load, $5 {}", "rule"]
     assert "Ranking by Wait τ <b>" in tables
     page = report_page(subject, {})
     assert '<th scope="col">Wait τ &lt;b&gt;</th>' in page
     assert '<th scope="col">Load, $5 {}</th>' in page  # among the settings of each point
     write_paper(subject, "", tmp_path)
     assert r"Wait $\tau$ $<$b$>$" in (tmp_path / "tables.tex").read_text()
-    assert subject.findings.tables(PLAIN)[0].heads == ("point", "y")
+    assert subject.findings.tables(PLAIN)[0].heads == ["point", "y"]
 
 
 def test_named_points_and_parts_have_titles():

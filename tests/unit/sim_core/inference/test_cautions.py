@@ -8,7 +8,7 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.answers.comparisons.tables import explanations, pairs_in_words
+from quorumlab.sim_core.answers.comparisons.legends import explanations, pairs_in_words
 from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.inference.differences import difference_of
 from quorumlab.sim_core.inference.question import Question

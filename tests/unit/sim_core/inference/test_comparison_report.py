@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.answers.comparisons.tables import why_left_out
+from quorumlab.sim_core.answers.comparisons.legends import why_left_out
 from quorumlab.sim_core.answers.documents import document_of
 from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS

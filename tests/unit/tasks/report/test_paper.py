@@ -1,9 +1,11 @@
 """Tables for a paper."""
 
-from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.tasks.report.paper import table_in_latex, table_in_markdown
 
-TABLE = ReportTable("50 % of x_1", ("point", "a & b"), [Row("[a|b] $", ["1 ± 2"])])
+TABLE = ReportTable(
+    "50 % of x_1", [TableColumn("point", ["[a|b] $"]), TableColumn("a & b", ["1 ± 2"])]
+)
 
 
 def test_latex_has_a_cell_for_each_text():

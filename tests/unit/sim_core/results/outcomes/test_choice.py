@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.answers.comparisons.tables import explanations
+from quorumlab.sim_core.answers.comparisons.legends import explanations
 from quorumlab.sim_core.answers.documents import comparison_rows, document_of
 from quorumlab.sim_core.inference.significance.holm import holm_with_priority
 from quorumlab.sim_core.methods.sweep.wording import on_comparison
