@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -37,8 +36,6 @@ MAX_CLAIMS = 5
 
 A claim is a part of a sentence, such as "rises with speed".
 """
-NEXT_CLAIM = re.compile(r"(?<=;) |(?<=,) (?=but |and (?:most|sooner|rises|falls|peaks|dips) )")
-"""Matches the space between two claims in a sentence about a sweep."""
 
 
 def in_short(found: Findings) -> Findings:
@@ -48,7 +45,7 @@ def in_short(found: Findings) -> Findings:
     every sentence that has a caution or names a best point.
     """
     statements = found.answer.statements
-    n_claims = sum(len(NEXT_CLAIM.split(statement.claim)) for statement in statements)
+    n_claims = sum(statement.n_claims for statement in statements)
     is_short = len(statements) <= MAX_SENTENCES and n_claims <= MAX_CLAIMS
     table = None if is_short or found.shapes is None else found.shapes()
     if table is None:
@@ -174,18 +171,9 @@ def _render_bullets(statements: Sequence[Statement], console: Console) -> Render
     return grid
 
 
-def _split_claims(sentence: str, width: int) -> Iterator[str]:
-    """Split a sentence into its claims, such as "rises with speed", and yield a line for each.
-
-    If a claim is too wide, its details go on a second line.
-    """
-    for claim in NEXT_CLAIM.split(sentence):
-        yield from re.split(r"(?<=\),) ", claim, maxsplit=1) if len(claim) > width else [claim]
-
-
 def _style_statement(statement: Statement, width: int) -> Text:
-    lines = _split_claims(statement.claim, width) if statement.metric else [statement.claim]
-    text = Text("\n").join(map(for_terminal, lines))
+    lines = [line for clause in statement.clauses for line in clause.lines(width)]
+    text = Text("\n").join(map(for_terminal, lines or [statement.claim]))
     colour = STYLES[MARKS[statement.verdict][1]] if statement.verdict else ""
     text.stylize(f"bold {colour}", 0, len(statement.lead))
     if statement.caution:

@@ -223,7 +223,7 @@ def _of_finding(
     """Return a finding as a statement about its metric, since it may stand for several points."""
     reference = regression.references.get((comparison.point, comparison.metric))
     then = f"in {reference}" if reference else "before"
-    lead = f"{as_subject(comparison.words or comparison.metric)} is {comparison.verdict}"
+    lead = f"{as_subject(comparison.outcome.words or comparison.metric)} is {comparison.verdict}"
     means, size = figures_of_finding(comparison, then)
     text = f"{lead} than {then} {where}: {means} ({size}){more}"
     caution = worded(comparison.cautions, names)
@@ -239,7 +239,7 @@ def _without_finding(
     statement = statement_of(replace(largest, baseline=reference), names)
     if group[1:]:
         more = f". The verdict is the same at {counted(len(group) - 1, 'more point')}{more}"
-    return statement._replace(claim=statement.claim + more)
+    return statement.continued(more)
 
 
 def _largest(group: Sequence[Comparison]) -> Comparison:
@@ -301,7 +301,7 @@ def in_brief(regression: Regression, names: Names) -> str:
     metrics = sorted({each.metric for each in alike}, key=regression.place_of)
     largest = _largest([each for each in alike if each.metric == metrics[0]])
     was, now = _means(largest)
-    subject = as_subject(shortened(largest.words or largest.metric, MAX_SUBJECT))
+    subject = as_subject(shortened(largest.outcome.words or largest.metric, MAX_SUBJECT))
     text = f"{subject} {was} → {now} {largest.meaning.unit}".rstrip()
     return f"{text}, and {len(metrics) - 1} more" if metrics[1:] else text
 

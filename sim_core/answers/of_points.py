@@ -190,7 +190,7 @@ def _with_settings(answer: Answer, points: Sequence[PointResult]) -> Answer:
             for label in statement.points
             if label in unnamed
         )
-        return statement._replace(claim=f"{statement.claim}. {meant}") if meant else statement
+        return statement.continued(f". {meant}") if meant else statement
 
     return replace(answer, statements=tuple(map(explained, answer.statements)))
 

@@ -31,6 +31,57 @@ class Claim(NamedTuple):
         return f"{self.words} ({self.aside})" if self.aside else self.words
 
 
+class Clause(NamedTuple):
+    """A part of a long sentence, which a terminal gives a line of its own."""
+
+    words: str
+    details: tuple[str, ...] = ()
+    """What follows the words, each after a comma."""
+    end: str = ""
+    """The punctuation before the next clause, or the text that follows the last one."""
+
+    @property
+    def text(self) -> str:
+        """The whole clause."""
+        return ", ".join([self.words, *self.details]) + self.end
+
+    def lines(self, width: int) -> list[str]:
+        """Return the text, with its details on a second line if it is wider than `width`."""
+        if len(self.text) <= width or not self.details:
+            return [self.text]
+        return [f"{self.words},", ", ".join(self.details) + self.end]
+
+
+Clauses = tuple[Clause, ...]
+
+
+def text_of(clauses: Clauses) -> str:
+    """Return clauses on one line."""
+    return " ".join(clause.text for clause in clauses)
+
+
+def preceded(words: str, clauses: Clauses) -> Clauses:
+    """Return clauses with some words before the first."""
+    first, *rest = clauses
+    return first._replace(words=f"{words} {first.words}"), *rest
+
+
+def followed(clauses: Clauses, text: str) -> Clauses:
+    """Return clauses with a text after the last."""
+    *rest, last = clauses
+    return *rest, last._replace(end=last.end + text)
+
+
+def separated(groups: Sequence[Clauses], punctuation: str) -> Clauses:
+    """Return groups of clauses in a row, with a punctuation mark between the groups.
+
+    >>> text_of(separated([(Clause("rises with a", ("flat from 3 on",)),), (Clause("falls"),)], ";"))
+    'rises with a, flat from 3 on; falls'
+    """
+    *others, last = groups
+    return *(clause for group in others for clause in followed(group, punctuation)), *last
+
+
 class Caveat(NamedTuple):
     """A `Caution` in words."""
 
@@ -73,6 +124,15 @@ class Statement(NamedTuple):
     """The parts of `caution`, where they are known."""
     metric: str = ""
     """The outcome, if the statement describes its dependence on the factors of a sweep."""
+    clauses: Clauses = ()
+    """The parts of such a claim."""
+    n_claims: int = 1
+    """How many things the claim says, such as "rises with speed"."""
+
+    def continued(self, text: str) -> Statement:
+        """Return the statement with a text at the end of its claim."""
+        clauses = followed(self.clauses, text) if self.clauses else ()
+        return self._replace(claim=self.claim + text, clauses=clauses)
 
     @property
     def text(self) -> str:
@@ -143,4 +203,5 @@ def _ends_with(cautions: tuple[Caveat, ...], last: tuple[Caveat, ...]) -> bool:
 def _referring(statement: Statement, reference: str, to: Caveat | None = None) -> Statement:
     aside, named = (f"{reference}: {to.gist}", to.points) if to else (reference, ())
     claim = Claim(statement.claim, statement.points + named, aside)
-    return stated(claim, (), statement.lead, statement.verdict)._replace(reference=reference)
+    shortened = stated(claim, (), statement.lead, statement.verdict)
+    return shortened._replace(reference=reference, n_claims=statement.n_claims)

@@ -25,6 +25,7 @@ from quorumlab.sim_core.inference.verdicts import (
 )
 from quorumlab.sim_core.results.events import are_events
 from quorumlab.sim_core.settings.metrics.meanings import Metric
+from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 
 
 @dataclass(frozen=True)
@@ -43,14 +44,14 @@ class Comparison:
     replicates_needed: int | None
     """Replicates needed to detect the smallest effect, if the comparison is inconclusive."""
     verdict: Verdict
+    outcome: Outcome = field(repr=False)
+    """What `metric` stands for, such as the peak of a series."""
     meaning: Metric = field(default=Metric(), repr=False)
     cautions: Cautions = ()
     """The reasons to doubt the verdict, or the reasons why there is no verdict."""
     sample: Observations | None = field(default=None, repr=False, compare=False)
     is_snapshot: bool = False
     """See `Column.is_snapshot`."""
-    words: str = ""
-    """The name in sentences of an outcome that is an expression."""
     spread: Spread | None = None
     """With uncertain inputs, how the difference varies over the draws."""
     alpha: float = 0.05

@@ -95,13 +95,13 @@ class Draws:
             smallest_effect=least,
             replicates_needed=None,
             verdict=verdict,
+            outcome=column.outcome,
             meaning=column.meaning,
             cautions=tuple(
                 filter(None, [missing_runs(evidence), *column.cautions_for(*evidence.labels)])
             ),
             sample=observations,
             is_snapshot=column.is_snapshot,
-            words=column.words,
             spread=spread,
             alpha=alpha,
         )

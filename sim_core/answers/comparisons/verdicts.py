@@ -112,7 +112,7 @@ def has_unequal_sides(comparison: Comparison) -> bool:
 
 
 def _subject(comparison: Comparison) -> str:
-    return comparison.words or comparison.metric
+    return comparison.outcome.words or comparison.metric
 
 
 def _lead(comparison: Comparison, names: Names) -> str:

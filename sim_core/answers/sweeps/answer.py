@@ -23,9 +23,12 @@ from quorumlab.sim_core.answers.statements import (
     Answer,
     Caveat,
     Claim,
+    Clauses,
     Statement,
+    followed,
     said_once,
     stated,
+    text_of,
 )
 from quorumlab.sim_core.answers.sweeps import sentences
 from quorumlab.sim_core.inference.column import Column
@@ -72,10 +75,12 @@ def answer_of_sweep(
         ranking = rankings.get(response.metric)
         step = when(response.column) if is_mixed else ""
         if response.has_sentence:
-            words = sentences.on_response(sweep, response, step, is_brief=length > ROOM_FOR_DETAILS)
+            clauses = sentences.on_response(
+                sweep, response, step, is_brief=length > ROOM_FOR_DETAILS
+            )
             best = ranking if is_ranked else None
-            statements.append(of_response(sweep, response, words, names, best))
-            length += len(of_response(sweep, response, words, PLAIN, best).text)
+            statements.append(of_response(sweep, response, clauses, names, best))
+            length += len(of_response(sweep, response, clauses, PLAIN, best).text)
         if response.groups and not (has_groups and response.shown):
             text = sentences.on_groups(sweep, response)
             has_groups = True
@@ -122,14 +127,14 @@ def _read_too_late(columns: Iterable[Column], names: Names) -> list[Statement]:
 
 
 def of_response(
-    sweep: Sweep, response: Response, words: str, names: Names, ranking: Ranking | None = None
+    sweep: Sweep, response: Response, clauses: Clauses, names: Names, ranking: Ranking | None = None
 ) -> Statement:
     """Return the sentence on an outcome with its cautions.
 
     Args:
         sweep: The analysed sweep.
         response: The effects on the outcome.
-        words: The sentence without its cautions.
+        clauses: The sentence without its cautions.
         names: The words for points.
         ranking: If given, the sentence also names the best point of this ranking.
     """
@@ -140,7 +145,7 @@ def of_response(
     undefined = sentences.on_undefined(sweep.layout, response, names)
     if undefined:
         cautions.insert(0, Caveat(undefined))
-    claim = Claim(words)
+    points: tuple[str, ...] = ()
     if ranking is not None:
         leader = ranking.standings[0].label
         n_more = len(ranking.best) - 1
@@ -149,10 +154,12 @@ def of_response(
             others = f", or one of {n_more:,} others"
         elif n_more == 1:
             others = f" or {names.mention(ranking.best[-1])}"
-        claim = Claim(f"{claim.words}. Best: {names.mention(leader)}{others}", (leader,))
+        clauses = followed(clauses, f". Best: {names.mention(leader)}{others}")
+        points = (leader,)
         if not n_more:
             cautions += [Caveat(caveat.gist) for caveat in caveats_of(ranking.cautions, names)]
-    return stated(claim, cautions, response.column.words)._replace(metric=response.metric)
+    statement = stated(Claim(text_of(clauses), points), cautions, response.column.words)
+    return statement._replace(metric=response.metric, clauses=clauses, n_claims=len(clauses))
 
 
 def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:

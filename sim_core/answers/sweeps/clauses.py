@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 
+from quorumlab.sim_core.answers.statements import Clause, Clauses, preceded, separated
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.sweeps.curve_claims import (
     Condition,
@@ -42,20 +43,23 @@ STRETCHES = {
 }
 
 
-def clause_of_claims(layout: Layout, claims: Sequence[FactorClaim], *, is_small: bool) -> str:
+def clause_of_claims(layout: Layout, claims: Sequence[FactorClaim], *, is_small: bool) -> Clauses:
     """Return the predicate for all claims about one factor of a grid."""
     first, *others = (
-        _of_moving_turn(layout, claim)
+        (Clause(_of_moving_turn(layout, claim)),)
         if isinstance(claim, MovingTurn)
         else _of_curve(layout, claim, is_small=is_small, is_brief=len(claims) > 1)
         for claim in claims
     )
-    if len({claim.shape for claim in claims}) == 1 and claims[0].shape in MONOTONE_SHAPES:
-        return ", and ".join([first, *others])
-    return f"{first}, but {', and '.join(others)}" if others else first
+    are_alike = len({claim.shape for claim in claims}) == 1 and claims[0].shape in MONOTONE_SHAPES
+    further = (
+        preceded("and" if are_alike or place else "but", clauses)
+        for place, clauses in enumerate(others)
+    )
+    return separated([first, *further], ",")
 
 
-def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bool) -> str:
+def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bool) -> Clauses:
     factor = layout.factor(claim.factor)
     words, aside = _shape_and_means(factor, claim, is_small=is_small and not claim.where)
     aside = with_source_of_means(layout, claim, aside)
@@ -68,24 +72,26 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
         # A single claim says nothing about the other slices.
         where = "only where" if claim.is_only_there else "where" if is_brief else "at least where"
         words += f" {where} {conditions}"
-    parts = [f"{words} ({aside})" if aside else words]
+    if aside:
+        words += f" ({aside})"
     if is_brief:
-        return parts[0]
+        return (Clause(words),)
     # "mostly between" already implies a flat stretch that ends where the jump begins.
     edges = [
         (stretch.start, stretch.end)
         for stretch in claim.stretches
         if stretch.part == Part.MOSTLY_BETWEEN
     ]
-    parts += [
+    details = [
         _stretch(factor, stretch)
         for stretch in claim.stretches
         if not (stretch.part == Part.FLAT_UP_TO and any(stretch.end == start for start, _ in edges))
     ]
+    additions = []
     if claim.thresholds:
         first, last = claim.thresholds
         partner = layout.factor(first.factor)
-        parts.append(
+        additions.append(
             f"and sooner where {partner.short_name} is {value_in_words(partner, first.level)} ({_stretch(factor, first.stretch)}) "
             f"than where it is {value_in_words(partner, last.level)} ({_stretch(factor, last.stretch)})"
         )
@@ -93,10 +99,11 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
     if strongest is not None:
         partner = layout.factor(strongest.factor)
         span = " to ".join(distinct([strongest.start, strongest.end]))
-        parts.append(
+        additions.append(
             f"and most where {partner.short_name} is {value_in_words(partner, strongest.level)} ({span})"
         )
-    return ", ".join(parts)
+    clauses = Clause(words, tuple(details)), *map(Clause, additions)
+    return separated([(clause,) for clause in clauses], ",")
 
 
 def with_source_of_means(layout: Layout, claim: CurveClaim, means: str) -> str:
@@ -231,7 +238,7 @@ def clause_of_extreme(layout: Layout, extreme: Extreme) -> str:
     return f"is {superlative} at {settings} ({plain(extreme.value)})"
 
 
-def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -> str:
+def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -> Clauses:
     """Return the predicate for one factor of scattered points, based on its mean curve alone."""
     factor = layout.factor(effect.factors[0])
     shape = effect.shape
@@ -249,7 +256,5 @@ def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -
         means = np.array([mean.value for mean in effect.means])
         words = f"{_without_direction(factor, has_waves=has_waves(means))} with {factor.short_name}"
     share = percent(round(effect.share, 2)) if effect.share >= 0.01 else "under 1 %"
-    words += f" ({share} of the variance)"
-    if effect.jump:
-        words += ", mostly between {} and {}".format(*map(plain, effect.jump))
-    return words
+    details = ("mostly between {} and {}".format(*map(plain, effect.jump)),) if effect.jump else ()
+    return (Clause(f"{words} ({share} of the variance)", details),)

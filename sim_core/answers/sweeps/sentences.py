@@ -8,6 +8,14 @@ from dataclasses import replace
 import numpy as np
 
 from quorumlab.sim_core.answers.names import Names
+from quorumlab.sim_core.answers.statements import (
+    Clause,
+    Clauses,
+    followed,
+    preceded,
+    separated,
+    text_of,
+)
 from quorumlab.sim_core.answers.sweeps.clauses import (
     clause_of_claims,
     clause_of_effect,
@@ -44,7 +52,9 @@ NEAR = 4
 """An effect is nearly a finding if its p-value is below this multiple of the significance level."""
 
 
-def on_response(sweep: Sweep, response: Response, when: str = "", *, is_brief: bool = False) -> str:
+def on_response(
+    sweep: Sweep, response: Response, when: str = "", *, is_brief: bool = False
+) -> Clauses:
     """Describe how an outcome with findings depends on each factor.
 
     Args:
@@ -62,33 +72,42 @@ def on_response(sweep: Sweep, response: Response, when: str = "", *, is_brief: b
     else:
         description = Description({}, None)
         clauses = _of_sample(layout, response)
-    parts = list(clauses.values())[:MAX_CLAUSES]
+    remarks = []
     remaining_names = list(map(layout.short_name, clauses))[MAX_CLAUSES:]
     if remaining_names:
-        parts.append(f"depends less on {some(remaining_names)}")
+        remarks.append(f"depends less on {some(remaining_names)}")
     if description.extreme is not None:
-        parts.append(clause_of_extreme(layout, description.extreme))
-    pairs = [pair for pair in pairs if pair.share >= NOTABLE or not parts]
+        remarks.append(clause_of_extreme(layout, description.extreme))
+    pairs = [pair for pair in pairs if pair.share >= NOTABLE or not (clauses or remarks)]
     if pairs:
-        parts.append(_on_pairs(layout, pairs, is_first=not parts))
-    parts += _on_other_factors(layout, response) if parts else [_without_effects(response)]
-    text = f"{as_subject(response.column.words)}{when} {'; '.join(parts)}"
-    if response.limit is not None:
-        text += f". {response.limit:,} is the limit of steps"
-    return text
+        remarks.append(_on_pairs(layout, pairs, is_first=not (clauses or remarks)))
+    if clauses or remarks:
+        remarks += _on_other_factors(layout, response)
+    else:
+        remarks.append(_without_effects(response))
+    groups = [*list(clauses.values())[:MAX_CLAUSES], *((Clause(remark),) for remark in remarks)]
+    sentence = preceded(f"{as_subject(response.column.words)}{when}", separated(groups, ";"))
+    if response.limit is None:
+        return sentence
+    return followed(sentence, f". {response.limit:,} is the limit of steps")
 
 
 def _of_grid(
     layout: Layout, response: Response, description: Description, *, is_brief: bool
-) -> dict[str, str]:
+) -> dict[str, Clauses]:
     clauses = {}
     for name, claims in description.claims.items():
         effect = response.effects[layout.axis(name)]
         reported = list(map(_briefly, claims)) if is_brief else claims
         clauses[name] = clause_of_claims(layout, reported, is_small=effect.is_small)
         if effect.unconfirmed:
-            clauses[name] += ", unconfirmed"
+            clauses[name] = _unconfirmed(clauses[name])
     return clauses
+
+
+def _unconfirmed(clauses: Clauses) -> Clauses:
+    *others, last = clauses
+    return *others, last._replace(details=(*last.details, "unconfirmed"))
 
 
 def _briefly(claim: FactorClaim) -> FactorClaim:
@@ -98,13 +117,13 @@ def _briefly(claim: FactorClaim) -> FactorClaim:
     return replace(claim, stretches=tuple(steep or claim.stretches), thresholds=(), strongest=None)
 
 
-def _of_sample(layout: Layout, response: Response) -> dict[str, str]:
+def _of_sample(layout: Layout, response: Response) -> dict[str, Clauses]:
     main_effects = [effect for effect in response.shown if len(effect.factors) == 1]
     clauses = {
         effect.factors[0]: clause_of_effect(layout, response, effect) for effect in main_effects
     }
     for effect in response.unconfirmed:
-        clauses[effect.factors[0]] = f"{clause_of_effect(layout, response, effect)}, unconfirmed"
+        clauses[effect.factors[0]] = _unconfirmed(clause_of_effect(layout, response, effect))
     return clauses
 
 
@@ -162,7 +181,7 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
         clause = clause_of_claims(layout, claims, is_small=effect.is_small)
     else:
         clause = clause_of_effect(layout, response, effect)
-    return f"{names} matters: {effect.metric} {clause}"
+    return f"{names} matters: {effect.metric} {text_of(clause)}"
 
 
 def on_groups(sweep: Sweep, response: Response) -> str:

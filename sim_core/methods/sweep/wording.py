@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.answers.comparisons.legends import family_in_words
+from quorumlab.sim_core.answers.statements import text_of
 from quorumlab.sim_core.answers.sweeps.sentences import on_response
 from quorumlab.sim_core.inference.differences import SignificanceTest
 from quorumlab.sim_core.inference.factors import Factor
@@ -109,7 +110,7 @@ def _on_effects(sweep: Sweep, alpha: float) -> Iterator[Sentence]:
     else:
         yield "The effects of the factors were described without tests."
     if (first := sweep.lead).shown:
-        yield f"In these runs, {on_response(sweep, first)}."
+        yield f"In these runs, {text_of(on_response(sweep, first))}."
 
 
 def _scenario(label: str, values: Mapping[str, str]) -> str:
