@@ -367,7 +367,8 @@ def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> Cautio
         first_doubts: Cautions = ()
         for rival in list(field.rivals(label, ahead)) or order[:1]:
             evidence = column.evidence(label, rival)
-            doubts = tuple(filter(None, column.doubts(evidence))) if evidence.n > 1 else ()
+            checks = column.doubts(evidence) if evidence.n > 1 else ()
+            doubts: Cautions = tuple(doubt for doubt in checks if doubt)
             if not doubts:
                 break
             first_doubts = first_doubts or doubts

@@ -14,7 +14,8 @@ from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
 from quorumlab.sim_core.inference.comparison import Comparison, most_significant
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.ranking import Ranking, Standing
-from quorumlab.sim_core.inference.tradeoffs import Option, TradeOff
+from quorumlab.sim_core.inference.tradeoffs import TradeOff
+from quorumlab.sim_core.inference.uncertainty.frontier import Option
 from quorumlab.sim_core.inference.uncertainty.ranges import Percentile, runs_for_percentile
 from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict, round_up
 from quorumlab.sim_core.text.formatting import (

@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 from typing import Literal
 
+import numpy as np
+
 from quorumlab.sim_core.results.events import ROUNDING, Values, share_interval
 
 Alternative = Literal["two-sided", "greater"]
@@ -14,7 +16,6 @@ Alternative = Literal["two-sided", "greater"]
 def mcnemar_p(values: Values, baseline: Values, alternative: Alternative = "two-sided") -> float:
     """Return the p-value of McNemar's test, a binomial test of the pairs that differ.
 
-    >>> import numpy as np
     >>> mcnemar_p(np.ones(5), np.zeros(5))
     0.0625
     """
@@ -31,7 +32,7 @@ def fisher_p(values: Values, baseline: Values, alternative: Alternative = "two-s
     from scipy.stats import fisher_exact
 
     counts = [[int(sample.sum()), len(sample) - int(sample.sum())] for sample in (values, baseline)]
-    return float(fisher_exact(counts, alternative=alternative).pvalue)
+    return float(fisher_exact(np.array(counts), alternative=alternative).pvalue)
 
 
 def interval_of_shares(
