@@ -12,11 +12,12 @@ from rich.console import Console
 
 from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.answers.comparisons.rankings import ranking_rows, ranking_sentence
+from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence, status_texts
 from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.documents import comparison_rows
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.inference.question import Question
+from quorumlab.sim_core.inference.ranking import Ending
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.selection import Race, select_best
 from quorumlab.sim_core.results.means.intervals import point_intervals
@@ -102,10 +103,10 @@ def expect_consistent(ranking, verdicts, baseline, means, seed):
     assert not losers & set(ranking.best), seed
     is_sole = " and is the best" in sentence
     assert is_sole == (len(ranking.best) == 1), seed
-    statuses = [row[-1] for row in ranking_rows(ranking)]
+    statuses = list(status_texts(ranking).values())
     assert is_sole == statuses[0].startswith("best"), seed
     assert sum("best" in status for status in statuses) == len(ranking.best), seed
-    if is_sole and not ranking.is_selection:
+    if is_sole and ranking.decision.ending != Ending.SELECTION:
         needed = [verdicts[leader]] if leader != baseline else verdicts.values()
         assert all(c.is_finding for c in needed), seed
 

@@ -37,7 +37,7 @@ def test_tables_show_titles_as_text(tmp_path):
     titles = {"y": r"Wait $\tau$ <b>", "load": "Load, $5 {}", "rule=fifo": r"First \in"}
     subject = subject_of(Meanings(titles=titles))
     tables = {table.title: table for table in subject.tables}
-    assert subject.tables[0].heads == ("point", "Wait τ <b>")
+    assert subject.tables[0].heads == ["point", "Wait τ <b>"]
     assert first_column(subject)[1:3] == [r"First \in, Load, $5 {} 2", "rule lifo, Load, $5 {} 1"]
     effects = tables["Effects of the factors"]
     assert effects.columns[1].cells[:2] == ["Load, $5 {}", "rule"]
@@ -62,7 +62,7 @@ def test_named_points_and_parts_have_titles():
 def test_only_the_users_descriptions_of_metrics_are_titles():
     declared = {"y": Metric(title="Wait", unit="min")}
     of_model = subject_of(Meanings(declared))
-    assert of_model.tables[0].heads == ("point", "y (min)")
+    assert of_model.tables[0].heads == ["point", "y (min)"]
     assert first_column(of_model)[0] == "rule fifo, load 1"
     of_user = subject_of(Meanings(declared, is_described_by_user=True))
-    assert of_user.tables[0].heads == ("point", "Wait (min)")
+    assert of_user.tables[0].heads == ["point", "Wait (min)"]

@@ -7,7 +7,7 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.answers.comparisons.rankings import of_ranking, ranking_rows
+from quorumlab.sim_core.answers.comparisons.rankings import of_ranking, status_texts
 from quorumlab.sim_core.answers.documents import comparison_rows, document_of
 from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.inference.question import Question
@@ -76,7 +76,9 @@ def test_uncertain_comparison_is_neither_named_nor_counted_as_a_difference():
 
 def test_several_seeds_tell_the_inputs_from_chance_and_count_as_one_draw():
     runs = linear(1_500, seeds=4, noise=8)
-    (row,) = compare(runs, ["old", "new"], Question(metrics=("x",), over_draws=True)).rows()
+    (row,) = comparison_rows(
+        compare(runs, ["old", "new"], Question(metrics=("x",), over_draws=True))
+    )
     assert row["n"] == point_intervals(runs, ["old", "new"])[0]["x"].n == 1_500
     assert (row["sd_inputs"], row["sd_chance"]) == pytest.approx((5, 8), rel=0.07)
 
@@ -100,7 +102,7 @@ def test_point_that_only_ever_ties_is_never_called_the_best():
     assert of_ranking(ranking, PLAIN).claim.endswith(
         "the best in 80 % of draws. Several points tie in another 20 %"
     )
-    assert [row[-1] for row in ranking_rows(ranking)] == [
+    assert list(status_texts(ranking).values()) == [
         "best in 80 %, tied in 20 %",
         *["best in 0 %, tied in 20 %"] * 2,
     ]
