@@ -181,7 +181,6 @@ def test_error_of_a_model_that_prints_400_mb_is_shown(capped: Call, tmp_path: Pa
     assert "ValueError: too loud" in done.err
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize(
     "noise",
     ["head -c 300000000 /dev/zero", """yes '{{"broken" line' | head -n 150000"""],

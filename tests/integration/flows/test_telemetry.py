@@ -106,7 +106,6 @@ def test_trace_has_all_runs(
     assert runs == [["batch", "simulate", "experiment"]] * 4
 
 
-@pytest.mark.nightly
 def test_a_worker_that_stands_still_is_found_and_told_to_people(
     tmp_path: Path, receiver: Receiver, request: pytest.FixtureRequest
 ) -> None:

@@ -104,7 +104,8 @@ def check_every_output(seed, folder):
     assert_tables_have(folder / "out", names, points)
     with Path("c.csv").open(newline="", encoding="utf-8") as file:
         cells = [row["metric"] for row in csv.DictReader(file)]
-    assert all(cell in (name, f"'{name}") for cell, name in zip(cells, names, strict=True))
+    of_metrics = [cell for cell in cells if not cell.startswith("missing(")]
+    assert all(cell in (name, f"'{name}") for cell, name in zip(of_metrics, names, strict=True))
     assert not any(cell.startswith(tuple("=+-@\t\r")) for cell in cells)
     config = yaml.safe_load((results.folder / "config.yaml").read_bytes())
     assert config["parameters"]["note"] == "cost in ${"

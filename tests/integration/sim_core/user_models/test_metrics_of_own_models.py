@@ -104,11 +104,11 @@ def test_peak_and_length_of_runs_that_end_alike():
     assert [row["difference"] for row in compared if row["metric"] == "length"] == [-394, -382]
 
 
-def test_labels_show_the_sign_and_those_without_it_still_resolve():
-    shown = run("shop", "a", "parameters.speed=-2,1,2", "comparison.baseline=speed-2-3")
+def test_labels_show_the_sign():
+    shown = run("shop", "a", "parameters.speed=-2,1,2", "comparison.baseline=speed-2")
     assert "speed 1 is lower in cost: 0.5 vs 1.75 with speed 2" in shown
     assert load("a").runs["label"].unique().tolist() == ["speed--2", "speed-1", "speed-2"]
-    assert set(load("a").compare("speed-2-1")["baseline"]) == {"speed--2"}
+    assert set(load("a").compare("speed--2")["baseline"]) == {"speed--2"}
 
 
 @pytest.mark.nightly

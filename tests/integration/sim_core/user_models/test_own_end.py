@@ -28,8 +28,8 @@ RUN = "def run(self):\n            {}: self.step()"
         ),
         ("done = property(lambda self: self.day >= 7)", 9, "`done` is true"),
         ("done = property(lambda self: self.day >= 7)", 7, None),
-        ("def step(self): self.day += 1; return self.day < 7", 9, "has returned False"),
-        ("def step(self): self.day += 1; return self.day >= 7", 9, "has returned True"),
+        ("def step(self): self.day += 1; return self.day < 7", 9, "returned a flag that is False"),
+        ("def step(self): self.day += 1; return self.day >= 7", 9, "returned a flag that is True"),
         ("def step(self): self.day += 1; return self.day < 7", 7, None),
     ],
 )

@@ -241,7 +241,6 @@ def test_killed_publication_is_completed_by_the_next_command(
     assert len(found["none"]["curve"]) == 14
 
 
-@pytest.mark.nightly
 @pytest.mark.usefixtures("_no_pictures")
 def test_a_server_that_is_away_is_named_without_its_password(
     folder: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
