@@ -4,7 +4,7 @@
 better guess of the binding, another seed, a corrected reader, or state that a checkpoint has lost.
 Never try to tell from a model's source or results whether it is affected.
 
-`External.complete` writes the stamp into the settings, and `External.identity` puts it into the run
+The binder writes the stamp into the settings, and `External.identity` puts it into the run
 keys. So a new experiment finds no result, checkpoint or warm-up that has another stamp. Nor does it take
 a stored trial of such an experiment (`reuse/code_hash.py`).
 

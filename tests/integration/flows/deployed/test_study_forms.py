@@ -274,8 +274,8 @@ def test_registration_imports_a_model_once_and_skips_a_broken_study(capsys, monk
         }
     )
     imports = []
-    freeze = frozen._freeze
-    monkeypatch.setattr(frozen, "_freeze", lambda *a, **k: imports.append(a) or freeze(*a, **k))
+    freeze = frozen.freeze
+    monkeypatch.setattr(frozen, "freeze", lambda *a, **k: imports.append(a) or freeze(*a, **k))
     monkeypatch.delenv("VIRTUAL_ENV", raising=False)
     with get_client(sync_client=True) as client:
         client.create_work_pool(WorkPoolCreate(name="quorumlab", type="process"), overwrite=True)

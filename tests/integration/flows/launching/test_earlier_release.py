@@ -12,7 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.user_models import model
+from quorumlab.sim_core.user_models import binder
 from quorumlab.sim_core.user_models.binding.trials import first_steps
 from quorumlab.sim_core.user_models.edits import editing
 from quorumlab.sim_core.user_models.process import request
@@ -54,7 +54,7 @@ def another_release(*, has_other_seeds=False):
     with pytest.MonkeyPatch.context() as patch:
         other = stamp.STAMP + 1
         patch.setattr(stamp, "STAMP", other)
-        patch.setattr(model, "STAMP", other)
+        patch.setattr(binder, "STAMP", other)
         if has_other_seeds:
             patch.setattr(request, "seed_of", lambda _seed, replicate, _type: replicate)
         yield
@@ -237,7 +237,7 @@ def test_stored_runs_are_repeated_although_their_edited_file_is_not_utf_8(encodi
     words = "--model", "python sim.py", setting, "parameters.rate=7", "experiment.replicates=1"
     with pytest.MonkeyPatch.context() as patch:  # as 0.8.0
         patch.setattr(stamp, "STAMP", 0)
-        patch.setattr(model, "STAMP", 0)
+        patch.setattr(binder, "STAMP", 0)
         patch.setattr(editing, "is_from_before_stamps", lambda _: True)
         ran(*words, name="e")
     said("replay", quorumlab.load("e").runs["run_id"].iloc[0])
