@@ -185,4 +185,5 @@ nav:
       - contributors/tests.md
       - contributors/faults.md
       - contributors/speed.md
+      - contributors/upkeep.md
       - Security: project/security.md
