@@ -12,7 +12,7 @@ flows) and `slurm` (jobs). These are the steps of
 
 1. `cli.commands.run` reads the arguments, and `launching.head_start` starts the slow child
    processes early.
-2. `config.compose` builds a validated configuration with three points. To learn which parameters
+2. `assembly.compose` builds a validated configuration with three points. To learn which parameters
    exist, this step already freezes the user's project (takes a snapshot of its code and data) and
    briefly tests the model.
 3. `launching.launch` plans the runs, names the experiment, and asks `tasks.history` what to do if

@@ -125,7 +125,7 @@ def prepare(
         naming: Chooses the name of the planned experiment.
         may_ask: Whether the user may be prompted when a different experiment already has this name.
             The prompt offers to keep the old experiment under a dated name.
-        say: Tells the user that a stored run is repeated (`stored_runs_check.py`). Without it, none is.
+        say: Tells the user that a stored run is repeated (`flows/stored/runs_check.py`). Without it, none is.
 
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.

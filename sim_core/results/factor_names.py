@@ -3,7 +3,7 @@
 A key within a dictionary parameter is shortened to its shortest unambiguous suffix. For example,
 `cfg.arr_rate` becomes `arr_rate`. But `cfg.size` is not shortened if the model has a result `size`
 or a parameter `grid.size`, even a constant one. The name is therefore the same in every slice, and
-a user can type it in `where` or in a figure (`runs/slices.py`).
+a user can type it in `where` or in a figure (`runs/points/slices.py`).
 
 Other settings keep their sections, since `adversary.share` is more informative than `share`. A
 parameter with a dot in its own name, such as `birth.rate` in R, also keeps its full name.

@@ -30,7 +30,7 @@
     return all.length > 1 ? `${all.slice(0, -1).join(", ")} and ${all.at(-1)}` : all.join();
   }
 
-  // The same as `arrange` in findings/figures/arrangement.py, which has the reasons.
+  // The same as `arrange` in figures/tables/arrangement.py, which has the reasons.
   function arrange(view) {
     const x = page.factors[view.x];
     const hidden = everyFactor.filter((k) => ![view.x, view.color, ...view.panels].includes(k));
