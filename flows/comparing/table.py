@@ -123,7 +123,7 @@ def compare_table(
     if html_file is not None:
         _write_page(source, table, findings, notes, html_file)
         console.print(for_terminal(f"report: {html_file}"), soft_wrap=True)
-    return report, {"source": source, "notes": notes + warnings}
+    return report, {"source": source, "notes": [*notes, *map(str, warnings)]}
 
 
 def _filter_runs(table: TableResults, where: Where) -> TableResults:

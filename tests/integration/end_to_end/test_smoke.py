@@ -26,24 +26,27 @@ main()
 """
 CORE = {
     "flows": """
-        assembly cli cli.commands cli.commands.run
-        config config.compose config.files config.parse config.points services stored terminal
+        assembly cli cli.commands cli.commands.run config config.compose config.files config.parse
+        config.points launching services services.prefect slurm stored terminal
     """,
     "tasks": """
-        execution executors executors.ray guards history mlflow mlflow.contents mlflow.live mlflow.store
-        monitoring prefect processes report services validation
+        execution execution.progress execution.scheduling execution.simulating executors
+        executors.ray guards history mlflow mlflow.contents mlflow.live mlflow.published
+        mlflow.store monitoring prefect processes report report.drawing report.files services stages
+        validation
     """,
     "sim_core": """
-        answers figures figures.charts figures.tables inference inference.sweeps
-        ledger ledger.checks ledger.database ledger.database.migrations ledger.earlier
-        ledger.stored_runs ledger.upkeep methods methods.sweep model_interface
-        model_process model_process.reading model_process.startup model_process.system
-        inference.uncertainty results results.means results.outcomes results.records results.series
-        runs runs.points runs.records runs.steps runs.worker settings settings.metrics
-        system system.folders system.machine text
+        answers answers.charts answers.comparisons answers.sweeps figures figures.charts
+        figures.tables inference inference.descriptive inference.significance inference.sweeps
+        inference.uncertainty ledger ledger.checks ledger.database ledger.database.migrations
+        ledger.earlier ledger.stored_runs ledger.upkeep methods methods.sweep model_interface
+        model_process model_process.kinds model_process.reading model_process.startup
+        model_process.system results results.means results.outcomes results.records results.series
+        runs runs.files runs.planning runs.points runs.records runs.steps runs.worker settings
+        settings.metrics system system.folders system.machine text user_models user_models.binding
+        user_models.binding.trials user_models.edits user_models.parameters user_models.process
+        user_models.process.control user_models.reuse user_models.running user_models.settings
         versions versions.delivering versions.freezing versions.private_copy
-        user_models user_models.binding user_models.binding.trials user_models.edits user_models.parameters
-        user_models.process user_models.reuse user_models.running user_models.settings
     """,
 }
 """The packages from which a plain sweep may load modules."""
@@ -52,7 +55,7 @@ OF_THE_NETWORK = {
     for name in ("", ".engine", ".engine.arrays", ".engine.entries", ".engine.plugins")
 }
 """Every ledger has tables for the network's entries, and Hydra lists the network's plug-ins."""
-MAX_MODULES = 598
+MAX_MODULES = 655
 
 
 @pytest.fixture(scope="module")

@@ -13,7 +13,7 @@ from quorumlab.sim_core.methods.sweep.kind import SWEEP
 from quorumlab.sim_core.methods.until.kind import UNTIL
 
 REQUIRED = {"next_round", "conclude"}
-OPTIONAL = {"traits", "identity", "first_round", "is_complete"}
+OPTIONAL = {"traits", "identity", "first_round", "is_complete", "with_outcomes"}
 
 
 def members(owner: type) -> set[str]:

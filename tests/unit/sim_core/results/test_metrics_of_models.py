@@ -78,7 +78,7 @@ def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch
     install(monkeypatch, lambda _, n: {"wait": [2.0, inf, nan][n], "cost": 1.0})
     findings = run_inline(tmp_path, *scripted(), "++comparison.cost={wait: 3, cost: 1}").results
     assert [record.metrics["cost"] for record in findings.records] == [7, inf, None]
-    assert findings.main_metrics == ["wait", "metrics.cost", "cost"]
+    assert findings.reported.main_metrics == ["wait", "metrics.cost", "cost"]
     assert findings.points[0]["cost"].mean == inf
     assert any("cost is infinite in 1 of 3 runs" in str(warning) for warning in findings.warnings)
 

@@ -98,6 +98,6 @@ def test_earliest_difference_comes_first_also_if_the_ends_agree():
 
 @pytest.mark.parametrize("times", [([1, 2, 3], [-1, -0.2, 0.3]), ([-1, -0.2, 0.3], [1, 2, 3])])
 def test_difference_of_noisy_times_gets_no_ratio(times):
-    assert "undecided: it takes a time that is lost in noise" in str(
+    assert "undecided: it takes a time that is lost in noise" in change_in_words(
         change_of(*times, is_paired=False)
     )
