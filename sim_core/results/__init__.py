@@ -25,10 +25,10 @@ From the ledger to the tables
    shares.
 3. If the user has named no outcome, the study's method calls `ExperimentResults.with_outcomes`, which
    chooses them from the courses of some runs. Every output reads these same results.
-4. `frame` makes the frame with a row for each run. `runs.parquet` and the tables in `views/` are views
-   of it.
+4. `frame` has the columns of the frame with a row for each run. `runs.parquet` and the tables in
+   `views/` select from them, and `columns` decides which one keeps a name that several have.
 
 For example, an epidemic is run at three values of `contacts`, with five replicates each. Step 1
 gives 15 records. In all of them `ill` rises and falls back to 0, so step 3 chooses `max(ill)`. The
-frame then has 15 rows, with the factor `parameters.contacts` and the results `ill` and `max(ill)`.
+frame then has 15 rows, with the factor `contacts` and the results `ill` and `max(ill)`.
 """

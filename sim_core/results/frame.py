@@ -1,41 +1,46 @@
-"""The frame of runs: a row for each run, with its factors and all its results.
+"""The frame of runs: every column that a table of runs or points can have.
 
-Every table of runs or points is a view of this frame, so an outcome cannot be missing from one of
-them. `Frame.table` is `Results.runs`, `runs.parquet` and MLflow's `replicates.csv`. `views/` has
-`to_frame()`, `means` and `points`. Outputs that are no data frames, such as `summary.json` and
-MLflow's metrics, take their columns from `result_names`.
+A table is a selection of these columns, so an outcome cannot be missing from one of them, and
+`columns.named` settles their names. `Frame.table` is `Results.runs`, `runs.parquet` and MLflow's
+`replicates.csv`. `views/` has `to_frame()`, `means` and `points`. Outputs that are no data frames,
+such as `summary.json` and MLflow's metrics, take their columns from `result_names`.
 
-A factor and a result may have the same name, and each view has its own rule for that. The frame
-therefore keeps its columns in groups. For a sweep over `spread`, two rows are:
+For a sweep over `spread`, two rows are:
 
-    runs                        factors             results          categories
-    label       replicate ...   parameters.spread   ill   max(ill)   winner
-    spread-0.2  0               0.2                 0.0   41.0       red
-    spread-0.4  0               0.4                 0.0   77.0       blue
+    fields                      factors   results          categories
+    label       replicate ...   spread    ill   max(ill)   winner
+    spread-0.2  0               0.2       0.0   41.0       red
+    spread-0.4  0               0.4       0.0   77.0       blue
 
-The frame is built for an output, and then released. Between the stages, the driver holds only the
-records, whose numbers are already stored in columns (`records/metric_columns.py`).
+The frame holds no values. It reads them from the records, one column at a time.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
+from quorumlab.sim_core.results.columns import Column, Kind, named
 from quorumlab.sim_core.results.records.categories import categories_of, category_names
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import PART
-from quorumlab.sim_core.settings.metrics.names import COLUMNS, PREFIX
+from quorumlab.sim_core.settings.metrics.names import (
+    COLUMNS,
+    COST,
+    RESOURCES,
+    own_name,
+    stored_name,
+)
 from quorumlab.sim_core.text.escaping import as_text, fits_one_column
 
 if TYPE_CHECKING:
     import pandas as pd
 
 ABSENT = float("nan")
-"""The placeholder for a factor that a run does not have. None is a value of a factor."""
+"""The placeholder for a setting that a run does not have. None is a value of a setting."""
 FIELDS = {
     "run_id": "run_id",
     "label": "label",
@@ -47,9 +52,10 @@ FIELDS = {
     "ledger_head": "stored.ledger_head",
     "ledger_rows": "stored.ledger_rows",
     "error": "error",
-    PART: "origin.part",
 }
-"""The columns of `Frame.runs`, with the attribute of the record that each one shows."""
+"""The columns that describe a run, with the attribute of the record that each one shows."""
+LastRows = Mapping[int, Mapping[str, Any]]
+"""The values that the model has collected last in each run, by the run's `number`."""
 
 
 def result_names(records: Sequence[RunRecord]) -> list[str]:
@@ -62,95 +68,120 @@ def result_names(records: Sequence[RunRecord]) -> list[str]:
     ]
 
 
-@dataclass(frozen=True)
 class Frame:
-    """Groups of columns with the same rows, one for each run."""
+    """The columns of some runs, in groups."""
 
-    runs: pd.DataFrame
-    """The `FIELDS`. `draw` is there only with uncertain inputs, and `part` only with parts."""
-    factors: pd.DataFrame
-    """The swept and the drawn settings by key, as the objects that the study has given."""
-    results: pd.DataFrame
-    """The `result_names`. A value that is undefined or missing is NaN."""
-    categories: pd.DataFrame
+    def __init__(self, records: Sequence[RunRecord], last_rows: LastRows | None = None) -> None:
+        """Find the columns. Collected values are in files, so a view has to ask for them."""
+        self.records = records
+        self.fields = [
+            Column(Kind.RESERVED, name, attrgetter(path))
+            for name, path in FIELDS.items()
+            if name != "draw" or any(run.drawn for run in records)
+        ]
+        has_parts = any(run.origin.parts for run in records)
+        self.part = [Column(Kind.PART, PART, attrgetter("origin.part"))] if has_parts else []
+        self.factors = [
+            Column(Kind.FACTOR, plain_name(key), partial(_factor, key), key)
+            for key in _keys((*run.point, *(run.drawn or ())) for run in records)
+        ]
+        self.parameters = [
+            Column(Kind.PARAMETER, name, partial(_parameter, name), f"parameters.{name}")
+            for name in _keys(run.config.get("parameters", ()) for run in records)
+        ]
+        last_rows = last_rows or {}
+        self.collected = [
+            Column(Kind.COLLECTED, name, partial(_collected, last_rows, name))
+            for name in _keys(last_rows.values())
+        ]
+        self.results = [
+            Column(Kind.RESULT, name, partial(_result, name), name)
+            for name in result_names(records)
+        ]
+        self.categories = [
+            Column(Kind.CATEGORY, name, partial(_category, name))
+            for name in category_names(records)
+        ]
 
-    @classmethod
-    def of(cls, records: Sequence[RunRecord]) -> Frame:
-        """Return the frame of some runs. Only one column is held as Python objects at a time."""
+    def copies(self) -> set[str]:
+        """Return the results such as `metrics.cost` that the runs also have under their own names."""
+        meanings = meanings_of(self.records)
+        in_use = {*RESOURCES, *meanings.defined, *([COST] if meanings.has_cost else [])}
+        keys = {column.key for column in self.results}
+        return {key for key in keys if own_name(key) != key and own_name(key) in keys - in_use}
+
+    def select(self, columns: Iterable[Column], taken: Iterable[str] = ()) -> pd.DataFrame:
+        """Return a row for each run with some columns, under names that are not `taken`."""
         import pandas as pd
 
-        fields = dict(FIELDS)
-        if not any(run.drawn for run in records):
-            del fields["draw"]
-        if not any(run.origin.parts for run in records):
-            del fields[PART]
-        keys = dict.fromkeys(key for run in records for key in (*run.point, *(run.drawn or ())))
-        runs = {name: pd.Series(map(attrgetter(path), records)) for name, path in fields.items()}
-        factors = {
-            key: pd.Series([_factor(run, key) for run in records], dtype=object) for key in keys
+        values = {
+            name: pd.Series(
+                [column.read(run) for run in self.records],
+                dtype=float if column.kind is Kind.RESULT else None,
+            )
+            for name, column in named(columns, self.records, taken).items()
         }
-        results = {
-            name: pd.Series([run.metrics.get(name) for run in records], dtype=float)
-            for name in result_names(records)
-        }
-        categories = {
-            name: pd.Series([categories_of(run).get(name) for run in records])
-            for name in category_names(records)
-        }
-        rows = pd.RangeIndex(len(records))
-        groups = runs, factors, results, categories
-        return cls(*(pd.DataFrame(columns, index=rows, copy=False) for columns in groups))
+        return pd.DataFrame(values, index=pd.RangeIndex(len(self.records)), copy=False)
 
     def table(self) -> pd.DataFrame:
-        """Return all columns side by side. A result whose name is taken gets a prefix."""
-        import pandas as pd
+        """Return the fields, the factors by their keys, and all results."""
+        run_id, label, *fields, error = self.fields
+        factors = [
+            self._in_one_type(factor)._replace(kind=Kind.RESERVED, name=factor.key)
+            for factor in self.factors
+        ]
+        # `state` becomes `metrics.state` here, which makes its copy redundant.
+        redundant = {key for key in self.copies() if own_name(key) in COLUMNS}
+        results = [column for column in self.results if column.key not in redundant]
+        columns = [run_id, label, *factors, *fields, *results, error, *self.categories, *self.part]
+        return self.select(columns, taken=COLUMNS)
 
-        runs = {str(name): values for name, values in self.runs.items()}
-        error = runs.pop("error")
-        runs.pop(PART, None)
-        taken = {*COLUMNS, *runs, *self.factors}
-        columns = {name: runs.pop(name) for name in ("run_id", "label")}
-        columns |= {str(key): _in_one_type(values) for key, values in self.factors.items()} | runs
-        for name in self.results:
-            columns[f"{PREFIX}{name}" if name in taken else str(name)] = self.results[name]
-        columns["error"] = error
-        for name in self.categories:
-            column = f"{PREFIX}{name}" if name in taken else str(name)
-            while column in columns:  # such as the code of an `IntEnum`
-                column += ".name"
-            columns[column] = self.categories[name]
-        return pd.DataFrame(columns | self.part_column(columns), copy=False)
+    def plain_factors(self, present: Collection[str]) -> list[Column]:
+        """Return the factors to add to a table, except those whose name and key it both has."""
+        return [
+            self._in_one_type(factor)
+            for factor in self.factors
+            if factor.name not in present or factor.key not in present
+        ]
 
-    def part_column(self, taken: Container[str]) -> dict[str, pd.Series]:
-        """Return the column of the study's parts under a free name, if the study has parts."""
-        if PART not in self.runs:
-            return {}
-        return {f"study.{PART}" if PART in taken else PART: self.runs[PART]}
+    def _in_one_type(self, factor: Column) -> Column:
+        """Return a factor, with strings as its values if they do not fit a single Parquet type."""
 
-    def plain_factors(self, taken: Collection[str]) -> dict[str, pd.Series]:
-        """Return the factors by their plain names, for a table that has the columns `taken`.
+        def given(run: RunRecord) -> Any:
+            value = factor.read(run)
+            return None if value is ABSENT else value
 
-        If a plain name is taken, the factor keeps its key. If the key is also taken, the table
-        already has the factor.
-        """
-        columns = {}
-        for key in map(str, self.factors):
-            name = next((name for name in (plain_name(key), key) if name not in taken), None)
-            if name is not None:
-                columns[name] = _in_one_type(self.factors[key])
-        return columns
+        if fits_one_column([given(run) for run in self.records]):
+            return factor
+        return factor._replace(read=lambda run: as_text(given(run)))
 
 
-def _factor(record: RunRecord, key: str) -> Any:
-    if record.drawn and key in record.drawn:
-        return record.drawn[key]
-    return record.point.get(key, ABSENT)
+def _keys(rows: Iterable[Iterable[str]]) -> list[str]:
+    return list(dict.fromkeys(key for row in rows for key in row))
 
 
-def _in_one_type(factor: pd.Series) -> pd.Series:
-    """Return the values of a factor, as strings if they do not fit a single Parquet type."""
-    import pandas as pd
+def _factor(key: str, run: RunRecord) -> Any:
+    if run.drawn and key in run.drawn:
+        return run.drawn[key]
+    return run.point.get(key, ABSENT)
 
-    values = factor.tolist()
-    given = [None if value is ABSENT else value for value in values]
-    return pd.Series(values if fits_one_column(given) else list(map(as_text, given)))
+
+def _parameter(name: str, run: RunRecord) -> Any:
+    return run.config.get("parameters", {}).get(name, ABSENT)
+
+
+def _collected(last_rows: LastRows, name: str, run: RunRecord) -> Any:
+    """Return the last collected value, or the run's result if a number was read again later."""
+    value = last_rows.get(run.number, {}).get(name)
+    if not isinstance(value, int | float | None):
+        return value
+    result = run.metrics.get(stored_name(name), value)
+    return value if value == result else result  # an integer or a boolean keeps its type
+
+
+def _result(name: str, run: RunRecord) -> float | None:
+    return run.metrics.get(name)
+
+
+def _category(name: str, run: RunRecord) -> str | None:
+    return categories_of(run).get(name)

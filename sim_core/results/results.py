@@ -117,7 +117,7 @@ class ExperimentResults:
     @property
     def runs(self) -> pd.DataFrame:
         """A new table with a row for each run; see `Frame.table`."""
-        return Frame.of(self.records).table()
+        return Frame(self.records).table()
 
     @cached_property
     def steps(self) -> pd.DataFrame:

@@ -138,21 +138,20 @@ class RunTables:
 
     @cached_property
     def _frame(self) -> Frame:
-        return Frame.of([part.run for part in self.parts])
+        return Frame([part.run for part in self.parts])
 
     @cached_property
     def of_runs(self) -> pd.DataFrame:
         """A row for each part, with the columns that distinguish its run from the other runs."""
-        keys = [*self._frame.factors, *(["draw"] if "draw" in self._frame.runs else [])]
+        keys = [factor.key for factor in self._frame.factors]
+        keys += [field.name for field in self._frame.fields if field.name == "draw"]
         free = (key for key in keys if key not in self.schema.names)
         return self._frame.table()[["run_id", "label", *free, "replicate", "model_seed"]]
 
     def _factors(self) -> pd.DataFrame:
         """Return a row for each run, with its factors by their plain names and the study's part."""
         taken = {*self.schema.names, *self.of_runs}
-        factors = self._frame.plain_factors(taken)
-        factors |= self._frame.part_column({*taken, *factors})
-        return pd.DataFrame(factors, index=self.of_runs.index)
+        return self._frame.select([*self._frame.plain_factors(taken), *self._frame.part], taken)
 
     def frame(
         self,

@@ -12,9 +12,9 @@ from quorumlab.sim_core.results.outcomes.formulas import is_length_ambiguous
 from quorumlab.sim_core.results.records.categories import categories_of
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.tables.run_tables import RunTables, table_names
+from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH, RUN_LENGTH
-from quorumlab.sim_core.settings.metrics.names import stored_name
 
 Row = dict[str, Any]
 OF_A_TABLE = ("replicate", "step", "agent_type")
@@ -29,14 +29,14 @@ def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
         UserError: a model has collected several times in a step, and only some collections are kept.
     """
     finished = [run for run in records if run.state == State.FINISHED]
-    model, agents = (_Collections(workspace, finished, name) for name in ("model", "agents"))
+    model, agents = (Collections(workspace, finished, name) for name in ("model", "agents"))
     for number, run in enumerate(sorted(records, key=lambda run: run.replicate)):
         if run.state != State.FINISHED:
             continue
         model_rows = model.of(run)
         agent_rows = agents.of(run)
         settings = _settings(run)
-        steps = sorted({*model_rows, *agent_rows}) or [_n_steps(run)]
+        steps = sorted({*model_rows, *agent_rows}) or [n_steps(run)]
         metrics = {} if model_rows or agent_rows else _results(run, settings)
         every = run.config.get("collect", {}).get("every") or 0
         last = max(agent_rows, default=0)
@@ -52,66 +52,39 @@ def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
                 yield row | {"AgentID" if k == "agent" else k: value for k, value in agent.items()}
 
 
-def last_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tuple[int, Row]]:
-    """Yield each finished run's index, with its settings and what the model has collected last."""
-    finished = [run for run in records if run.state == State.FINISHED]
-    model = _Collections(workspace, finished, "model")
-    by_replicate = sorted(enumerate(records), key=lambda pair: pair[1].replicate)
-    for number, (index, run) in enumerate(by_replicate):
-        if run.state == State.FINISHED:
-            collected = model.of(run)
-            settings = _settings(run)
-            step = max(collected, default=_n_steps(run))
-            row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
-            own = _as_final(run, collected[step][-1]) if collected else _results(run, settings)
-            hiding = _metrics(run).items()  # a result takes the name of a parameter
-            yield index, row | {k: x for k, x in hiding if k in settings and x != row[k]} | own
-
-
 def column_of(metric: str, runs: Sequence[RunRecord]) -> str:
     """Return the column of a metric. The number of steps leaves `length` to a parameter of that name."""
     return RUN_LENGTH if metric == LENGTH and any(map(is_length_ambiguous, runs)) else metric
 
 
-def _metrics(run: RunRecord) -> Row:
-    return {column_of(name, [run]): value for name, value in run.metrics.items()}
+def seed_name(run: RunRecord) -> str:
+    """Return the column of a run's seed."""
+    return run.config.get("seed_parameter") or "seed"
 
 
-def _n_steps(run: RunRecord) -> int:
+def n_steps(run: RunRecord) -> int:
     """Return the steps that a run has taken. `run.steps` includes those after it has stopped."""
     return int(min(run.steps, run.details.get(LENGTH, run.steps)))
-
-
-def _as_final(run: RunRecord, collected: Row) -> Row:
-    """Return collected values, with the run's result in place of a number that was read again later."""
-    later = {
-        name: run.metrics[stored_name(name)]
-        for name, value in collected.items()
-        if isinstance(value, int | float) and run.metrics.get(stored_name(name), value) != value
-    }
-    return collected | later
 
 
 def _results(run: RunRecord, settings: Row) -> Row:
     """Return the metrics, followed by the categories whose names are not already in use."""
     taken = {"RunId", "iteration", "Step", *settings, *run.metrics}
     categories = {name: value for name, value in categories_of(run).items() if name not in taken}
-    return {**_metrics(run), **categories}
+    metrics = {column_of(name, [run]): value for name, value in run.metrics.items()}
+    return metrics | categories
 
 
 def _settings(run: RunRecord) -> Row:
-    varied = {
-        key.removeprefix("parameters."): value
-        for key, value in {**run.point, **(run.drawn or {})}.items()
-    }
-    seed = run.config.get("seed_parameter") or "seed"
-    return {**run.config.get("parameters", {}), **varied, seed: run.model_seed}
+    varied = {plain_name(key): value for key, value in {**run.point, **(run.drawn or {})}.items()}
+    return {**run.config.get("parameters", {}), **varied, seed_name(run): run.model_seed}
 
 
-class _Collections:
+class Collections:
     """One of the tables that runs fill step by step."""
 
     def __init__(self, workspace: Path, runs: Sequence[RunRecord], name: str) -> None:
+        """Locate the table `name` of each run, without reading it."""
         self._tables = RunTables(workspace, runs, name) if name in table_names(runs) else None
         parts = self._tables.parts if self._tables else []
         self._parts = {id(part.run): part for part in parts if part.stored.last_step is not None}
@@ -129,3 +102,12 @@ class _Collections:
                     }
                 )
         return rows_by_step
+
+    def last(self) -> tuple[dict[int, float], dict[int, Row]]:
+        """Return the step and the row of each run's last collection, by the run's `number`."""
+        steps, rows = {}, {}
+        for part in self._parts.values():
+            if collected := self.of(part.run):
+                steps[part.run.number] = step = max(collected)
+                rows[part.run.number] = collected[step][-1]
+        return steps, rows

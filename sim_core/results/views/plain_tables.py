@@ -1,85 +1,80 @@
 """The views of the frame of runs that `Results` has beside `runs`: `to_frame()`, `means` and `points`.
 
 `Results.runs` calls a parameter `parameters.speed`, and `points` has only labels. `to_frame()` and
-`means` call the parameter `speed`, as the caller did.
-
-A model may report a result under the name of a parameter. The result then keeps the name, as in Mesa's
-`batch_run`. With `infected=[1, 5]` at the start and a result `infected`, the values 1 and 5 are in the column
-`parameters.infected`. If the result only repeats the parameter, there is one column.
-
-`to_frame()` has one row for each run, so that a mean over its rows is a mean over runs. It begins with the
-columns of `batch_run` that describe a whole run, and adds the other results of the frame, such as outcomes.
-If a column with different values already has a result's name, the result is in `metrics.NAME`.
+`means` call the parameter `speed`, as the caller did. Each view only chooses columns and their order.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import asdict
+from functools import partial
+from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 import pandas as pd
-from pandas.api.types import is_numeric_dtype
 
+from quorumlab.sim_core.results.columns import Column, Kind, named
 from quorumlab.sim_core.results.frame import ABSENT, Frame
-from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.results.series.steps import without_settings
-from quorumlab.sim_core.results.views.batch_rows import column_of, last_rows
+from quorumlab.sim_core.results.views.batch_rows import Collections, column_of, n_steps, seed_name
 from quorumlab.sim_core.runs.points.derived import overlap
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.settings.metrics.names import PREFIX, RESOURCES, own_name
-
-SECTION = "parameters."
-RUN = ["label", "replicate"]
-"""The columns that identify a run within an experiment."""
+from quorumlab.sim_core.settings.metrics.names import RESERVED, RESOURCES, stored_name
 
 
 def rows_frame(workspace: Path, results: ExperimentResults) -> pd.DataFrame:
-    """Return a row for each finished run, with its settings, its part and its results."""
-    rows = dict(last_rows(workspace, results.reported.records))
-    if not rows:
+    """Return a row for each finished run: the columns of `batch_run`, the part and other results."""
+    runs = sorted(results.records, key=attrgetter("replicate"))
+    finished = [run for run in runs if run.state == State.FINISHED]
+    if not finished:
         return pd.DataFrame()
-    finished = [results.records[index] for index in rows]
-    frame = Frame.of(finished)
-    table = pd.DataFrame(list(rows.values()))
-    for stored_key, factor in frame.factors.items():
-        key = _key_of(str(stored_key))
-        name = key.removeprefix(SECTION)
-        pairs = zip(factor, rows.values(), strict=True)
-        if any(value is not ABSENT and row.get(name) != value for value, row in pairs):
-            values = pd.Series([None if value is ABSENT else value for value in factor])
-            table.insert(list(table).index(name), _full_name(key), values)
-    columns = dict(table.items()) | frame.part_column(table.columns)
-    for name, other_name, values in _results(frame, finished):
-        for column in (name, other_name):
-            if _agree(columns.setdefault(column, values), values):
-                break
-    return pd.DataFrame(columns)
+    steps, last_rows = Collections(workspace, finished, "model").last()
+    frame = Frame(finished, last_rows)
+    numbers = {id(run): number for number, run in enumerate(runs)}
+    inputs = [
+        Column(Kind.COUNTER, "RunId", lambda run: numbers[id(run)]),
+        Column(Kind.COUNTER, "iteration", attrgetter("replicate")),
+        Column(Kind.COUNTER, "Step", lambda run: steps.get(run.number, n_steps(run))),
+        *_settings(frame),
+    ]
+    outputs, others = _outputs(frame, results.reported.names)
+    columns = [*inputs, *outputs, *frame.part, *others]
+    return frame.select(_beside_namesakes(columns, inputs))
 
 
-def _results(frame: Frame, runs: Sequence[RunRecord]) -> Iterator[tuple[str, str, pd.Series]]:
-    """Yield the name, a fallback name and the values of each result and category."""
-    metrics = [str(name) for name in frame.results if name not in RESOURCES]
-    for metric in metrics:
-        name = own_name(column_of(metric, runs))
-        yield name, PREFIX + name, frame.results[metric]
-    for name in map(str, frame.categories):
-        is_enum = name in map(own_name, metrics)  # the metric holds the enum's code
-        yield name, f"{name}.name" if is_enum else PREFIX + name, frame.categories[name]
+def means_frame(results: ExperimentResults) -> pd.DataFrame:
+    """Return a row for each point, with the swept settings, the means and the other parameters.
 
+    The means of the outcomes that quorumlab has chosen, such as `max(ill)`, come last.
+    """
+    frame = Frame(results.records)
+    examples = {run.label: run for run in results.records}
+    swept = [
+        factor._replace(read=partial(_of_point, factor.key))
+        for factor in frame.factors
+        if any(factor.key in run.point for run in examples.values())
+    ]
+    varied = [f"parameters.{factor.name}" for factor in frame.factors if factor.is_parameter]
+    fixed = [column for column in frame.parameters if not overlap([column.key], varied)]
+    means = {column.key: column for column in _results(frame, without=frame.copies())}
+    usage = [means.pop(name) for name in RESOURCES if name in means]
+    reported = [means.pop(name) for name in results.reported.names if name in means]
+    chosen = [means[outcome.name] for outcome in results.meanings.outcomes if outcome.name in means]
+    columns = named([*swept, *reported, *fixed, *usage, *chosen, *frame.part], frame.records)
 
-def _agree(column: pd.Series, values: pd.Series) -> bool:
-    if is_numeric_dtype(column) and is_numeric_dtype(values):
-        return np.allclose(column.astype(float), values, rtol=1e-9, atol=0, equal_nan=True)
-    pairs = zip(column.tolist(), values.tolist(), column.isna() & values.isna(), strict=True)
-    return all(
-        are_missing or (np.isscalar(existing) and existing == value)
-        for existing, value, are_missing in pairs
-    )
+    def of_points(column: Column) -> Any:
+        if column.kind is Kind.RESULT:
+            return pd.Series(
+                [point[column.key].mean for point in results.points], dtype=float
+            ).to_numpy()
+        return [column.read(examples[key]) if key in examples else None for key in results.labels]
+
+    # pandas cannot group by a name that both the index and a column have.
+    index = pd.Index(results.labels, name=None if "label" in columns else "label")
+    return pd.DataFrame({name: of_points(column) for name, column in columns.items()}, index=index)
 
 
 def points_frame(results: ExperimentResults) -> pd.DataFrame:
@@ -92,94 +87,66 @@ def points_frame(results: ExperimentResults) -> pd.DataFrame:
     )
 
 
-def means_frame(results: ExperimentResults) -> pd.DataFrame:
-    """Return a row per point label, with the varied settings, means and other parameters.
-
-    The means of the outcomes that quorumlab has chosen, such as `max(ill)`, come last.
-    """
-    runs = {run.label: run for run in results.records}
-    points = [runs.get(label) for label in results.labels]
-    varied = _columns(_of_point(run) if run else {} for run in points)
-    fixed = _columns(_fixed(run, varied) if run else {} for run in points)
-    of_metrics = _means(results.points, results.reported.names)
-    means = {column_of(name, [*runs.values()]): values for name, values in of_metrics.items()}
-    for key in varied:
-        name = key.removeprefix(SECTION)
-        if name in means and _repeats(results.records, name, key):
-            del means[name]
-
-    columns = {}
-    for key, values in varied.items():
-        name = key.removeprefix(SECTION)
-        columns[_full_name(key) if name in means else name] = values
-    usage = {name: means.pop(name) for name in RESOURCES if name in means}
-    columns |= means
-    for key, values in fixed.items():
-        columns.setdefault(key.removeprefix(SECTION), values)
-    columns |= {name: values for name, values in usage.items() if name not in columns}
-    outcomes = [outcome.name for outcome in results.meanings.outcomes]
-    chosen = [name for name in outcomes if name in results.meanings.added and name not in columns]
-    columns |= _means(results.points, chosen)
-    for name, parts in Frame.of(list(runs.values())).part_column(columns).items():
-        columns[name] = parts.set_axis(list(runs)).reindex(results.labels).tolist()
-    # pandas cannot group by a name that both the index and a column have.
-    index = pd.Index(results.labels, name=None if "label" in columns else "label")
-    return pd.DataFrame(columns, index=index)
-
-
 def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the steps with added columns for plain parameter names, the part and drawn inputs."""
-    names = list(steps.columns)
-    settings = [name for name in names if name not in without_settings(names)]
-    plain = {key.removeprefix(SECTION): key for key in settings if key.startswith(SECTION)}
-    added = {name: steps[key] for name, key in plain.items() if name not in steps}
-    frame = Frame.of(records)
-    of_runs = frame.part_column({*names, *added})
-    of_runs |= frame.plain_factors({*names, *added, *of_runs})
-    if of_runs:
-        runs, owners = (pd.MultiIndex.from_frame(table[RUN]) for table in (frame.runs, steps))
-        rows = runs.get_indexer(owners)
-        added |= {name: values.take(rows).set_axis(steps.index) for name, values in of_runs.items()}
-    return pd.concat([steps, pd.DataFrame(added)], axis="columns") if added else steps
+    """Return the steps with added columns for the factors by their plain names, and the part."""
+    frame = Frame(records)
+    added = frame.select([*frame.plain_factors(steps.columns), *frame.part], taken=steps.columns)
+    if added.empty:
+        return steps
+    runs = pd.MultiIndex.from_tuples([(run.label, run.replicate) for run in records])
+    rows = runs.get_indexer(pd.MultiIndex.from_frame(steps[["label", "replicate"]]))
+    return pd.concat([steps, added.take(rows).set_axis(steps.index)], axis="columns")
 
 
-def _key_of(stored: str) -> str:
-    """Return the key of a factor. A parameter called `kind` is stored under the key of its section."""
-    return f"{SECTION}kind" if stored == "parameters" else stored
+def _settings(frame: Frame) -> list[Column]:
+    """Return the parameters, the other factors and the seed, as `batch_run` has them."""
+    columns = {column.name: column for column in frame.parameters}
+    for factor in frame.factors:
+        read = partial(_first_present, factor, columns.get(factor.name, factor))
+        columns[factor.name] = factor._replace(read=read)
+    seeds = dict.fromkeys(map(seed_name, frame.records))
+    return [*columns.values(), *(Column(Kind.SEED, name, partial(_seed, name)) for name in seeds)]
 
 
-def _of_point(run: RunRecord) -> dict[str, Any]:
-    return {_key_of(key): value for key, value in run.point.items()}
+def _outputs(frame: Frame, reported: Collection[str]) -> tuple[list[Column], list[Column]]:
+    """Return the results that `batch_run` has, and the other results."""
+    if frame.collected:
+        prefixed = [stored_name(each.name) for each in frame.collected if each.name in RESERVED]
+        others = _results(frame, without={*RESOURCES, *frame.copies(), *prefixed})
+        return frame.collected, [*others, *frame.categories]
+    metrics = [column for column in _results(frame) if column.key in reported]
+    categories = [column for column in frame.categories if column.name not in reported]
+    enums = [column for column in frame.categories if column.name in reported]
+    return [*metrics, *categories], [*_results(frame, without=reported), *enums]
 
 
-def _fixed(run: RunRecord, varied: Iterable[str]) -> dict[str, Any]:
-    """Return the parameters of which no part is swept or drawn."""
-    changing = [*varied, *(run.drawn or ())]
-    given = {SECTION + name: value for name, value in run.config.get("parameters", {}).items()}
-    return {key: value for key, value in given.items() if not overlap([key], changing)}
+def _results(frame: Frame, without: Collection[str] = ()) -> list[Column]:
+    return [
+        column._replace(name=column_of(column.key, frame.records))
+        for column in frame.results
+        if column.key not in without
+    ]
 
 
-def _columns(rows: Iterable[Mapping[str, Any]]) -> dict[str, list[Any]]:
-    rows = list(rows)
-    keys = dict.fromkeys(key for row in rows for key in row)
-    return {key: [row.get(key) for row in rows] for key in keys}
+def _beside_namesakes(columns: list[Column], inputs: list[Column]) -> list[Column]:
+    """Move each number or collected value to the input of its name, whose place it may take."""
+    names = [column.name for column in inputs]
+
+    def place(column: Column) -> int:
+        moves = column.name in names and column.kind not in (Kind.CATEGORY, Kind.PART)
+        return names.index(column.name) if moves else len(names)
+
+    return sorted(columns, key=place)
 
 
-def _means(points: Sequence[Mapping[str, Interval]], names: Sequence[str]) -> dict[str, Any]:
-    """Return the means of each metric. `metrics.cost` is left out where it is a copy of `cost`."""
-    means = {name: [point[name].mean for point in points] for name in names}
-    return {
-        name: pd.Series(values, dtype=float).to_numpy()
-        for name, values in means.items()
-        if own_name(name) == name or means.get(own_name(name)) != values
-    }
+def _first_present(factor: Column, parameter: Column, run: RunRecord) -> Any:
+    value = factor.read(run)
+    return parameter.read(run) if value is ABSENT else value
 
 
-def _repeats(records: Sequence[RunRecord], metric: str, key: str) -> bool:
-    finished = (run for run in records if run.state == State.FINISHED)
-    return all(run.metrics.get(metric) == _of_point(run).get(key) for run in finished)
+def _of_point(key: str, run: RunRecord) -> Any:
+    return run.point.get(key)
 
 
-def _full_name(key: str) -> str:
-    """Return the column name, as in `Results.steps`, of a setting that a result would hide."""
-    return key if key.startswith(SECTION) else f"settings.{key}"
+def _seed(name: str, run: RunRecord) -> int | None:
+    return run.model_seed if seed_name(run) == name else None

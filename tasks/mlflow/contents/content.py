@@ -365,7 +365,7 @@ class _Tables:
 
     @cached_property
     def _table(self) -> pd.DataFrame:
-        return Frame.of(self.records).table()
+        return Frame(self.records).table()
 
     @cached_property
     def _rows(self) -> Mapping[Any, Any]:

@@ -88,6 +88,7 @@ def test_a_result_with_the_name_of_a_parameter_hides_nothing():
         == grid.iloc[:, :3].to_numpy().tolist()
     )
     assert "parameters.share" not in means  # the model only repeats it
+    assert "parameters" not in rows  # the key under which `kind` is stored
 
 
 def test_a_point_without_results_has_a_row_of_means_but_no_runs():

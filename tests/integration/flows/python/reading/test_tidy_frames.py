@@ -112,6 +112,18 @@ def test_result_takes_the_name_of_a_parameter_as_in_the_means(tmp_path, monkeypa
         assert columns.to_numpy().tolist() == [[1, 20, 102], [2, 40, 104]]
 
 
+def test_collected_cost_and_weighted_cost_have_a_column_each(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write({"m.py": FILES["m.py"].replace('{"level": "level"}', '{"cost": "level"}')})
+    usual = {"model": "m.py:Pond", "steps": 2, "replicates": 1, "quiet": True}
+    done = run(*QUICK, "+comparison.cost={cost: 10}", **usual)
+    assert done.to_frame().filter(like="cost").to_dict("list") == {
+        "cost": [2],
+        "metrics.cost": [20],
+    }
+    assert done.means.filter(like="cost").to_dict("list") == {"metrics.cost": [2], "cost": [20]}
+
+
 @pytest.mark.parametrize("lengths", [[50], [50, 60]])
 def test_number_of_steps_does_not_hide_a_parameter_length(tmp_path, monkeypatch, lengths):
     monkeypatch.chdir(tmp_path)

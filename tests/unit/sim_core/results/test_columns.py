@@ -1,0 +1,54 @@
+"""Columns that want the same name."""
+
+import math
+
+import pytest
+
+from quorumlab.sim_core.results.columns import Column, Kind, named
+from quorumlab.sim_core.results.records.record import RunRecord
+
+RUNS = [RunRecord("a", "a", {}), RunRecord("b", "b", {}, state="failed")]
+
+
+def column(kind, value, key="parameters.n"):
+    """Return a column `n`. In the failed run, its value differs from that of other kinds."""
+    return Column(kind, "n", lambda run: value if run.state == "finished" else kind, key)
+
+
+def values(*columns, taken=()):
+    return [(name, each.read(RUNS[0])) for name, each in named(columns, RUNS, taken).items()]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "names"),
+    [
+        (Kind.FACTOR, Kind.RESULT, ["parameters.n", "n"]),
+        (Kind.FACTOR, Kind.CATEGORY, ["n", "metrics.n"]),
+        (Kind.COLLECTED, Kind.RESULT, ["n", "metrics.n"]),
+        (Kind.RESULT, Kind.RESERVED, ["metrics.n", "n"]),
+        (Kind.RESULT, Kind.CATEGORY, ["n", "n.name"]),
+        (Kind.PART, Kind.RESULT, ["study.n", "n"]),
+    ],
+)
+def test_kind_decides_the_name_and_the_order_stays(first, second, names):
+    assert values(column(first, 1), column(second, 2)) == [(names[0], 1), (names[1], 2)]
+
+
+def test_result_hides_a_fixed_parameter_but_no_factor():
+    result = column(Kind.RESULT, 2)
+    assert values(column(Kind.PARAMETER, 1), result) == [("n", 2)]
+    assert values(column(Kind.FACTOR, 1, key="n"), result) == [("settings.n", 1), ("n", 2)]
+
+
+def test_enum_with_a_reserved_name_has_two_columns():
+    found = values(column(Kind.RESULT, 1), column(Kind.CATEGORY, "ON"), taken=["n"])
+    assert found == [("metrics.n", 1), ("metrics.n.name", "ON")]
+
+
+@pytest.mark.parametrize(("setting", "result"), [(3, 3.0), (None, math.nan)])
+def test_repetition_of_a_setting_in_finished_runs_has_no_column(setting, result):
+    assert values(column(Kind.FACTOR, setting), column(Kind.RESULT, result)) == [("n", setting)]
+
+
+def test_result_that_equals_a_reserved_column_keeps_its_own():
+    assert values(column(Kind.RESERVED, 1), column(Kind.RESULT, 1)) == [("n", 1), ("metrics.n", 1)]
