@@ -18,6 +18,7 @@ import re
 import sys
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
@@ -344,6 +345,9 @@ class Tracer:
     def _attribute(self, known: Known, name: str, scope: Scope, *, is_read: bool) -> Known | None:
         if known.is_instance and (id(known.value), name) in self._of_instances:
             return None
+        member = attribute_of(type(known.value), name)
+        if isinstance(member, cached_property) and not self._is_user_code(member.func):
+            return known  # a view such as `graph.nodes`, which is not copied with its object
         value = attribute_of(known.value, name)
         label = f"{known.label}.{name}"
         is_data = not hasattr(type(value), "__get__") and value is not UNKNOWN

@@ -132,6 +132,8 @@ STATES = {
     "LOG": "import config\nlog = config.LOG\ndef f(): return log and config.see()",
     "jobs": "jobs = [7]\ndef work(queue):\n n = 0\n while queue: n += queue.pop() // 7\n return n\ndef f(): return work(jobs)",
     "NET": "NET = None\ndef f(n=1):\n global NET\n is_new = NET is None\n if is_new: NET = [n]\n return is_new + 0",
+    "town": "import networkx as nx\ntown = nx.path_graph(2)\ndef f():\n n = min(n for n in town if not town.nodes[n])\n town.nodes[n]['ill'] = True\n return n + 1",
+    "roads": "import networkx as nx\nroads = nx.Graph([(0, 1, {'cars': 0})])\ndef f():\n roads.edges[0, 1]['cars'] += 1\n return roads.size('cars')",
     "arrivals": "arrivals = iter([1])\ndef f(): return sum(arrivals)",
 }
 """Models that return 1 at their first call, by the variable that holds their state."""
