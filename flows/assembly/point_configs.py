@@ -16,6 +16,9 @@ A value is free if all of this holds:
 - No later override changes it, or a part of it.
 - The model's binder says that it is free (`Binder.is_free`), and so are all values that refer to it.
 - `with_given` can resolve the interpolations of those values (`why_composed`).
+
+What refers to a free value may be a number at one point and a dictionary at the next, as
+`${rates.${parameters.city}}` may. So each point's derived values are checked too.
 """
 
 from __future__ import annotations
@@ -34,6 +37,7 @@ from quorumlab.sim_core.model_interface.binder import Binder
 from quorumlab.sim_core.model_interface.registry import experiment_config
 from quorumlab.sim_core.runs.planning.point_maker import with_given
 from quorumlab.sim_core.runs.points.derived import ABSENT, following, is_within, overlap, part_at
+from quorumlab.sim_core.runs.points.formulas import is_arithmetic
 from quorumlab.sim_core.schema import Frozen
 from quorumlab.sim_core.settings import ExperimentConfig
 
@@ -50,12 +54,24 @@ class BoundPoint:
     shared: dict[str, Frozen]
     """Its validated sections that no free value can change. Pydantic takes them as they are."""
     free_keys: frozenset[str]
+    derived_keys: Collection[str]
+    """The settings that refer to a free key."""
     binder: Binder
 
     def is_free(self, override: Override) -> bool:
         """Return whether another point can be made from this one by setting that value."""
         return override.key in self.free_keys and self.binder.is_free(
             self.values, override.key, override.value
+        )
+
+    def has_free_derived(self, values: Mapping[str, Any]) -> bool:
+        """Return whether the derived values of a point that was made from this one are free too."""
+        derived = {key: part_at(values, key) for key in self.derived_keys}
+        return all(
+            self.binder.is_free(self.values, key, value)
+            # The loader refuses a string such as "1-0.4" in place of a number.
+            and not (isinstance(value, str) and is_arithmetic(value))
+            for key, value in derived.items()
         )
 
 
@@ -82,8 +98,10 @@ class PointConfigs:
             bound = self._bound_for(overrides, varied)
             free = set(filter(bound.is_free, varied))
             if free == varied:
-                given = {override.key: override.value for override in free}
-                return experiment_config(with_given(bound.values, given) | bound.shared)
+                values = with_given(bound.values, {each.key: each.value for each in free})
+                if not bound.has_free_derived(values):
+                    break
+                return experiment_config(values | bound.shared)
             varied = free
         return experiment_config(self.loader.load(overrides).values)
 
@@ -100,7 +118,9 @@ class PointConfigs:
             for override in _last_words(overrides)
             if override in varied and _is_free(override, loaded, config, binder)
         )
-        bound = BoundPoint(loaded.values, _shared_sections(config), free_keys, binder)
+        followers = following(texts_in(loaded.written), free_keys)
+        derived_keys = [key for key in followers if is_within(key, config.settings.model_fields)]
+        bound = BoundPoint(loaded.values, _shared_sections(config), free_keys, derived_keys, binder)
         if binder.is_settled(loaded.values):
             self._bound[pattern] = bound
         return bound

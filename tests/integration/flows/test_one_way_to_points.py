@@ -24,6 +24,9 @@ FILES = {
         def run(n=1, rule="a", loads=(1, 2), rates=None, seed=0):
             return n
 
+        def town(city="a", rates={"birth": 1, "death": 2}, random_seed=None):
+            return 1
+
         def other(n=1, more=2):
             return n
 
@@ -125,6 +128,21 @@ def test_sweep_part_design_and_table_have_the_runs_of_single_commands(case, tmp_
     ):
         composed = compose_experiment([*chosen(model), *others, *way], multirun=True)
         assert runs_of(*composed) == expected, way
+
+
+@pytest.mark.parametrize(("key", "second"), [("rates", "{birth: 5}"), ("random_seed", "null")])
+def test_derived_value_may_be_a_number_at_the_first_point_only(key, second):
+    others = [f"+of={{a: 3, b: {second}}}", f"parameters.{key}='${{of.${{parameters.city}}}}'"]
+    sweep = compose_experiment(
+        [*chosen("m.py:town"), *others, "parameters.city=a,b"], multirun=True
+    )
+    assert runs_of(*sweep) == one_by_one("m.py:town", "parameters.city", "ab", others)
+
+
+def test_pasted_numbers_are_refused_at_a_later_point():
+    words = ["parameters.rule=a,'2'", "parameters.n=${parameters.rule}-1"]
+    with pytest.raises(ConfigurationError, match="gives the string '2-1'"):
+        compose_experiment([*chosen("m.py:run"), *words], multirun=True)
 
 
 def search_over(model, key, values, others):
