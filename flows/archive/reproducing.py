@@ -10,7 +10,8 @@ on this machine.
 2. `_find_faults` recomputes the key and the hash chain of every run. It also compares the ledger
    with `runs.parquet`, because readers take the numbers from that file. The comparison covers only
    the run IDs and the numeric columns that exist in both. An experiment without that file passes
-   this check. The command ends here if there is a fault, or with `--no-run`.
+   this check. In an archive of an earlier release, an outcome whose formula now has another
+   meaning is named, and is no fault. The command ends here if there is a fault, or with `--no-run`.
 3. The command lists the code that it will execute, and asks for consent. The list comes from the
    ledger, because the README and the visible files may differ from the code that runs.
 4. With `--install`, `flows/archive/environment.py` builds an environment with the recorded
@@ -54,6 +55,7 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.conclusion import stored_findings, stored_results
+from quorumlab.sim_core.results.outcomes.named import results_with_two_lengths
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.same_run import Agreement
@@ -62,6 +64,7 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.settings.stamp import has_current_stamp
 from quorumlab.sim_core.versions.store import VersionStore, version_of
 from quorumlab.tasks.report.drawing.study_figures import draw_figures
 from quorumlab.tasks.report.origin import origin_of
@@ -116,7 +119,7 @@ def reproduce_archive(
         experiments = [find_experiment(ledger, name) for name in manifest.experiments]
         with console.status("verifying the stored results"):
             faults = [
-                text for experiment in experiments for text in _find_faults(ledger, experiment)
+                text for each in experiments for text in _find_faults(ledger, each, print_line)
             ]
         for text in faults[:MAX_SHOWN]:
             print_line(text)
@@ -188,16 +191,19 @@ def _unpack(archive: ZipFile, folder: Path) -> None:
         container.unpack(archive, new)
 
 
-def _find_faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
+def _find_faults(
+    ledger: Ledger, experiment: Experiment, print_line: Callable[[str], None]
+) -> Iterator[str]:
     """Yield a message for each broken hash chain and for each mismatch with `runs.parquet`."""
     name = experiment.name
     broken_runs = verify_runs(ledger, ledger.runs_of(name)).values()
     for broken in broken_runs:
         yield f"{name}, run {broken.run_key[:12]}, step {broken.step}: {broken.message}"
     if broken_runs:  # outcomes are computed from the series, which may be unreadable
-        runs = collect_results(ledger, name, with_series=False).runs
+        results = collect_results(ledger, name, with_series=False)
     else:
-        runs = stored_results(ledger, experiment).runs
+        results = stored_results(ledger, experiment)
+    runs = results.runs
     file = Workspace(ledger.workspace).experiment(name) / "runs.parquet"
     if not file.exists():
         return
@@ -208,13 +214,21 @@ def _find_faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
     if table.get("run_id", pd.Series()).tolist() != runs["run_id"].tolist():
         yield f"{name}: runs.parquet and the ledger list different runs"
         return
+    is_earlier = not has_current_stamp(experiment.config)
+    reread = results_with_two_lengths(results.records) if is_earlier else set()
     for column in runs.select_dtypes("number").columns.intersection(table.columns):
         try:
             pd.testing.assert_series_equal(
                 table[column], runs[column], check_dtype=False, rtol=1e-9, atol=0
             )
         except AssertionError:
-            yield f"{name}: column {column} of runs.parquet differs from the ledger"
+            if column in reread:
+                print_line(
+                    f"{name}: column {column} of runs.parquet is not checked. It uses the name length, "
+                    "which meant the number of steps up to 0.8.0, and is also a parameter"
+                )
+            else:
+                yield f"{name}: column {column} of runs.parquet differs from the ledger"
 
 
 def _describe_code_to_run(

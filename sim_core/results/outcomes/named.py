@@ -36,9 +36,11 @@ from quorumlab.sim_core.results.outcomes.formulas import (
     expect_one_length,
     formula_values,
     is_length_a_parameter,
+    is_length_ambiguous,
     is_numeric_setting,
     plain_setting,
     setting_of,
+    uses_length,
 )
 from quorumlab.sim_core.results.records.categories import category_names
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
@@ -152,6 +154,22 @@ def outcomes_of_settings(runs: Sequence[RunRecord]) -> set[str]:
         if LENGTH in others and any(map(is_length_a_parameter, runs[:1])):
             others.remove(LENGTH)
         if all(_is_setting(each, runs) for each in others):
+            found.add(name)
+    return found
+
+
+def results_with_two_lengths(runs: Sequence[RunRecord]) -> set[str]:
+    """Return the results that are computed from the plain `length`, if a parameter has that name.
+
+    Up to 0.8.0, the name meant the number of steps, so files of that time have other values for them.
+    """
+    if not any(is_length_a_parameter(run) or is_length_ambiguous(run) for run in runs):
+        return set()
+    known = set(metric_names(runs))
+    found = set(filter(uses_length, known - {LENGTH}))
+    for name, definition in meanings_of(runs).defined.items():
+        names = map(_series_in, _formula(definition, known).operands)
+        if any(uses_length(each) or each in found for each in names):
             found.add(name)
     return found
 

@@ -15,6 +15,7 @@ import pytest
 from rocrate.rocrate import ROCrate
 
 import quorumlab
+from quorumlab.sim_core.user_models.settings import stamp
 from tests.support.commands.inline import call
 from tests.support.commands.projects import ran, write
 
@@ -127,6 +128,25 @@ def test_changed_table_is_different(study):
     entries[name] = table.assign(profit=table["profit"] + 1).to_parquet()
     done = call("reproduce", repacked(entries), "copy", "--no-run")
     assert (done.code, "column profit" in done.out) == (1, True), done
+
+
+def test_outcome_that_an_earlier_release_read_differently_is_no_change(monkeypatch):
+    write({"rod.py": "def rod(length=3): return {'mass': 2.0}"})
+    outcomes = ("outcomes.long=2*length", "outcomes.longer=long+1", "outcomes.heavy=2*mass")
+    ran("--model", "rod.py:rod", "isolation=none", *outcomes, name="rod")
+    assert call("archive", "rod", "rod.zip").code == 0
+    entries, name = entries_of("rod.zip"), "project/workspace/experiments/rod/runs.parquet"
+    table = pd.read_parquet(io.BytesIO(entries[name])).assign(long=2.0, longer=3.0)
+
+    def verified(table, folder):
+        archive = repacked(entries | {name: table.to_parquet()})
+        return call("reproduce", archive, folder, "--no-run")
+
+    assert verified(table, "of_today").code == 1
+    monkeypatch.setattr(stamp, "STAMP", stamp.STAMP + 1)
+    done = verified(table, "earlier")
+    assert (done.code, done.out.count("is not checked")) == (0, 2), done
+    assert verified(table.assign(heavy=5.0), "changed").code == 1
 
 
 def test_nothing_runs_without_consent(study, monkeypatch, tmp_path):
