@@ -31,9 +31,11 @@ From cells to runs (`runs.results_of_table`)
 
 4. `row_numbers` drops columns that only number the rows. `long` gives each metric a column, and
    `wide` turns a column for each method or replicate into rows.
-5. `roles` decides which columns are points, seeds and metrics. It asks `points` if neither the user
-   nor the tool has named the points. `keys` and `empty_settings` then deal with empty cells there.
-6. `reading` decides what one run is.
+5. `roles` decides which columns are points, seeds and metrics. If neither the user nor the tool has
+   named the points, `points` guesses them from the `free_columns`. A figure's names take precedence
+   (`figure_settings`), and `missing_point` words the error if the guess is not evident. `keys` and
+   `empty_settings` then deal with empty cells in these columns.
+6. `reading` decides what one run is. `aggregated` refuses rows that are statistics of runs.
 7. `steps` reduces the rows of each run to one value for each metric.
 8. `runs` makes the records that `inference` compares, and warns of likely typing errors.
 

@@ -32,9 +32,9 @@ import numpy as np
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.tables import layouts
+from quorumlab.sim_core.tables.aggregated import expect_single_runs
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.layouts import named
-from quorumlab.sim_core.tables.points import expect_single_runs
 from quorumlab.sim_core.tables.request import ROW, Request
 from quorumlab.sim_core.tables.roles import Roles
 from quorumlab.sim_core.tables.structure import Structure

@@ -6,7 +6,7 @@ A column that the user has named keeps that role. `roles_of` sorts the other col
 2. Seeds, and blocks such as `dataset` or `fold`, pair the runs of different points. A column such
    as `run` only tells runs apart, because equal numbers do not imply equal random numbers.
 3. The points are named by the tool's column for them, or by the settings that the tool has marked
-   and that vary. Without either, `points.points_of` guesses.
+   and that vary. Without either, `points` guesses.
 4. The numeric columns that remain are metrics.
 
 For example, in MLflow's export with `run_id`, `params.lr`, `params.seed` and `metrics.loss`, the
@@ -21,10 +21,14 @@ from dataclasses import dataclass
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.tables import layouts
+from quorumlab.sim_core.tables.aggregated import expect_single_runs
 from quorumlab.sim_core.tables.cells import Cells
+from quorumlab.sim_core.tables.figure_settings import points_of_figure, settings_of_figure
 from quorumlab.sim_core.tables.files import FILE
+from quorumlab.sim_core.tables.free_columns import FreeColumns, repeating_texts
 from quorumlab.sim_core.tables.layouts import Layout, named
-from quorumlab.sim_core.tables.points import points_of, settings_of_figure, text_settings
+from quorumlab.sim_core.tables.missing_point import empty_column_error, missing_point_error
+from quorumlab.sim_core.tables.points import candidates, is_evident, narrowed
 from quorumlab.sim_core.tables.request import NONE, ROW, Request
 from quorumlab.sim_core.tables.structure import Structure
 from quorumlab.sim_core.text.messages import listed
@@ -85,7 +89,7 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
     pairing = _varying(cells, named(f"{layouts.SEEDS}|{layouts.BLOCKS}", free))
     numbers = [name for name in named(layout.run, free) if name not in pairing]
     runs = list(dict.fromkeys([*seeds, *chosen] if chosen else [*seeds, *numbers, *pairing]))
-    marked = (*declared, *presumed, *text_settings(cells, rest, runs))
+    marked = (*declared, *presumed, *repeating_texts(cells, rest, runs))
     settings = _varying(cells, [name for name in rest if name in marked])
     if not request.points:
         points = named(layout.point, free) or [name for name in settings if name in declared]
@@ -97,7 +101,8 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
                 f"{listed(points)}"
             )
         if not points and not (layout.settings_between and declared):
-            points = points_of(cells, request, rest, free, runs)
+            identifiers = [name for name in free if name not in rest]
+            points = _guessed_points(FreeColumns(cells, free, identifiers, runs), request)
     points = list(dict.fromkeys([*points, *settings_of_figure(cells, request, points, runs)]))
     if not request.points:
         seeds = seeds or [name for name in pairing if name not in points]
@@ -117,6 +122,24 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
         declared=declared,
         has_run_number=bool(chosen or numbers),
     )
+
+
+def _guessed_points(columns: FreeColumns, request: Request) -> list[str]:
+    """Return the columns that evidently name the points. A single point may have none.
+
+    Raises:
+        UserError: it is not evident.
+    """
+    guess = columns.shape.without_aliases(candidates(columns))
+    if of_figure := points_of_figure(columns, request, guess):
+        return of_figure
+    guess = narrowed(columns, guess)
+    if is_evident(columns, guess):
+        return guess or columns.constant_texts[:1]
+    if not guess and columns.is_first_empty:
+        raise empty_column_error(columns.cells.names[0])
+    expect_single_runs(columns.cells, request)
+    raise missing_point_error(columns, request, guess)
 
 
 def _tells_runs_apart(cells: Cells, keys: list[str]) -> bool:

@@ -154,6 +154,21 @@ class Structure:
         lengths = np.diff(np.flatnonzero(np.diff(codes, prepend=-1, append=-1)))
         return bool(is_in_turn and lengths.min() >= MOST * lengths.max())
 
+    def follows_a_plan(self, name: str, runs: Sequence[str]) -> bool:
+        """Return whether a column is laid out as by a loop, or has the same values in most runs."""
+        return self.is_laid_out(name) or any(self.recurs(name, [run]) for run in runs)
+
+    def without_aliases(self, names: Sequence[str]) -> list[str]:
+        """Return the columns without those that follow from another, as a long name from a short one."""
+        preferred = sorted(
+            names, key=lambda n: (-self.n_groups([n]), not named(layouts.POINTS, [n]))
+        )
+        kept: list[str] = []
+        for name in preferred:
+            if self.varies(name, kept):
+                kept.append(name)
+        return [name for name in names if name in kept]
+
     def is_shuffled(self, name: str, runs: Sequence[str]) -> bool:
         """Return whether the rows of each run are together, and a column jumps about in them."""
         n_pairs = self.n_groups([*runs, name])

@@ -28,7 +28,7 @@ from quorumlab.sim_core.settings.figures import STEP, Figure
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.sim_core.tables.points import is_step_column
+from quorumlab.sim_core.tables.figure_settings import is_step_column
 from quorumlab.sim_core.tables.request import ROW, FigureColumns, Request
 from quorumlab.sim_core.tables.runs import results_of_table
 from quorumlab.sim_core.text.math_titles import as_plain
