@@ -23,7 +23,8 @@ The order of events
    be averaged. `controls` finds the control of each cell. These need no runs, so `placing` refuses most
    mistakes before anything is simulated.
 2. `values` resolves the entries.
-3. `point_means` or `point_courses` computes the numbers of each cell, and `marks` averages cells into marks.
+3. `entry_means` or `point_courses` computes the numbers of each cell, and `marks` averages cells into marks.
+   `entry_means` passes plain tables, such as the `run_values`, to the statistics in `point_means`.
    The module of the kind makes the rows: `over_factors`, `over_steps`, `over_outcome` or `distributions`.
    `each_run` adds the rows of single runs.
 4. `axes` chooses scales and ticks, and `wording` the words. The result is a `table.FigureTable`, from which

@@ -18,10 +18,10 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.figures.tables.axes import Axis, number_axis
+from quorumlab.sim_core.figures.tables.entry_means import estimates_of_controls
 from quorumlab.sim_core.figures.tables.finite import on_infinity
 from quorumlab.sim_core.figures.tables.marks import ZERO_CONTROL, Subject, runs_per_point
 from quorumlab.sim_core.figures.tables.point_courses import Course, formula_values
-from quorumlab.sim_core.figures.tables.point_means import estimates_at
 from quorumlab.sim_core.figures.tables.table import (
     THINNED,
     FigureTable,
@@ -58,7 +58,7 @@ def with_dots(table: FigureTable, subject: Subject, across: str | None = None) -
         for column, name in names.items():
             rows[column] = np.array([run.metrics.get(name) for run, _ in pairs], float)
         if subject.controls is not None:
-            divisors = estimates_at(subject, entry, subject.controls.labels)["value"]
+            divisors = estimates_of_controls(subject, entry)
             rows["value"] = divided(rows["value"].to_numpy(), divisors[rows["cell"]])
             notes += [ZERO_CONTROL] if (divisors == 0).any() else []
         rows["replicate"] = [run.replicate for run, _ in pairs]

@@ -20,6 +20,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.arrangement import Arrangement
 from quorumlab.sim_core.figures.tables.axes import drawable, in_words, metric_label
 from quorumlab.sim_core.figures.tables.controls import Controls
+from quorumlab.sim_core.figures.tables.run_values import run_values
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import Entry
 from quorumlab.sim_core.figures.tables.values import formula_of
@@ -100,6 +101,18 @@ class Subject:
         meanings = self.source.meanings
         is_plain = self.controls is None and self.estimate.estimator != "sd"
         return is_plain and all(meanings.of(entry.name).is_share for entry in self.entries)
+
+    @cached_property
+    def runs(self) -> dict[str, pd.DataFrame]:
+        """The `run_values` of the figure's points, by the name of each `measured` entry."""
+        names = (entry.name for entry in self.measured)
+        return {name: run_values(self.source.runs, name, self.labels) for name in names}
+
+    @property
+    def single_runs(self) -> pd.DataFrame:
+        """The `runs` that have a value, for all `measured` entries."""
+        runs = pd.concat(self.runs[entry.name] for entry in self.measured)
+        return runs.dropna(subset="value")
 
     @cached_property
     def is_first_of_point(self) -> Flags:

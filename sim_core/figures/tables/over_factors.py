@@ -16,6 +16,7 @@ from quorumlab.sim_core.figures.tables.axes import (
     factor_axis,
     has_axis,
 )
+from quorumlab.sim_core.figures.tables.entry_means import means_of
 from quorumlab.sim_core.figures.tables.finite import is_infinite
 from quorumlab.sim_core.figures.tables.marks import (
     MarkSums,
@@ -26,7 +27,7 @@ from quorumlab.sim_core.figures.tables.marks import (
     runs_per_point,
     theory_once,
 )
-from quorumlab.sim_core.figures.tables.point_means import cell_means, numbers_of, single_runs
+from quorumlab.sim_core.figures.tables.point_means import numbers_of
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable, Kind
 from quorumlab.sim_core.figures.tables.wording import (
     axis_of,
@@ -79,7 +80,7 @@ class Display(NamedTuple):
 
 def display_of(subject: Subject) -> Display:
     """Return the means of a figure's cells, and the choices that follow from them."""
-    means = [cell_means(subject, entry) for entry in subject.entries]
+    means = [means_of(subject, entry) for entry in subject.entries]
     of_runs = pd.concat(
         frame for frame, entry in zip(means, subject.entries, strict=True) if not entry.is_theory
     )
@@ -91,7 +92,7 @@ def display_of(subject: Subject) -> Display:
     is_plain = is_plain and not subject.estimate.is_asked
     response = subject.source.response(layout, subject.entries[0].name) if is_plain else None
     has_groups = response is not None and response.groups is not None
-    runs = pd.concat([single_runs(subject, entry) for entry in subject.measured])
+    runs = subject.single_runs
     runs = runs[~is_infinite(runs["value"])]
     widths = (high - low)[~np.isnan(high - low)]
     on_intervals = ""
@@ -248,7 +249,7 @@ def map_title(subject: Subject) -> str:
 
 def stacked_bars(subject: Subject, *, is_whole: bool) -> FigureTable:
     """Return a bar for each value of `x`, divided among the entries. See `as_shares`."""
-    means = [cell_means(subject, entry) for entry in subject.entries]
+    means = [means_of(subject, entry) for entry in subject.entries]
     rows = _rows(subject, as_shares(subject, _of_marks(subject, means), is_whole=is_whole))
     arrangement = subject.arrangement
     words = ["shares", subject.on_apart("bar")]
@@ -268,7 +269,7 @@ def phases(subject: Subject) -> FigureTable:
     If several entries are equally frequent, the cell gets an extra entry for ties, since choosing
     one would mislead.
     """
-    means = [cell_means(subject, entry) for entry in subject.entries]
+    means = [means_of(subject, entry) for entry in subject.entries]
     of_marks = _of_marks(subject, means)
     shares = np.array([numbers["value"][:, 0] for numbers in of_marks])
     winners = np.nan_to_num(shares).argmax(axis=0)

@@ -12,9 +12,10 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.figures.tables.arrangement import Arrangement
+from quorumlab.sim_core.figures.tables.entry_means import means_of
 from quorumlab.sim_core.figures.tables.finite import on_infinity
 from quorumlab.sim_core.figures.tables.marks import Subject, estimate_in_words, runs_per_point
-from quorumlab.sim_core.figures.tables.point_means import cell_means, numbers_of, single_runs
+from quorumlab.sim_core.figures.tables.point_means import numbers_of
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
 from quorumlab.sim_core.figures.tables.wording import axis_of, on_ratios, with_asked_ends
 from quorumlab.sim_core.inference.sweeps.lines import group_codes
@@ -43,8 +44,8 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     arrangement = subject.arrangement
     layout = arrangement.layout
     of_x = replace(subject, entries=(across,), controls=None, title="")
-    x = numbers_of(cell_means(of_x, across))
-    means = [cell_means(subject, entry) for entry in subject.entries]
+    x = numbers_of(means_of(of_x, across))
+    means = [means_of(subject, entry) for entry in subject.entries]
     cells = np.arange(len(subject.labels))
     extra_columns = {"x": x["value"], "x_low": x["low"], "x_high": x["high"]}
     hidden = _differing_within_colours(subject)
@@ -75,7 +76,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
             with_asked_ends(
                 axis_subject, rows[name][is_drawn].to_numpy(), rows[ends][is_drawn].to_numpy()
             ),
-            pd.concat([single_runs(axis_subject, entry) for entry in axis_subject.measured]),
+            axis_subject.single_runs,
             is_log=axis in subject.log,
         )
         for axis_subject, name, ends, axis in (

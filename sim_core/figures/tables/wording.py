@@ -85,7 +85,12 @@ def axis_of(subject: Subject, values: Values, runs: pd.DataFrame, *, is_log: boo
 def on_ratios(means: Sequence[pd.DataFrame]) -> list[str]:
     """Return the notes on ratios that lack a value or an interval, given the `cell_means`."""
     notes = {"has_zero_control": ZERO_CONTROL, "is_unbounded": UNBOUNDED}
-    needed = (note for frame in means for flag, note in notes.items() if frame[flag].any())
+    needed = (
+        note
+        for frame in means
+        for flag, note in notes.items()
+        if flag in frame and frame[flag].any()
+    )
     return list(dict.fromkeys(needed))
 
 
