@@ -211,6 +211,8 @@ def _find_faults(
     # `ledger_rows` included the steps that a longer experiment had added, and `model_seed` showed
     # the replicate if the run had stored no seed.
     table = pd.read_parquet(file).drop(columns=["ledger_rows", "model_seed"], errors="ignore")
+    # Up to 0.8.0, a metric that no run had defined was stored as a column of None.
+    table = table.astype(dict.fromkeys(table.columns[table.isna().all()], float))
     if table.get("run_id", pd.Series()).tolist() != runs["run_id"].tolist():
         yield f"{name}: runs.parquet and the ledger list different runs"
         return

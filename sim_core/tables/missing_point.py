@@ -60,7 +60,9 @@ def _likely_settings(
     if clocks and shape.is_key(clocks[:1]):
         return []
     swept = [name for name in columns.swept if name not in clocks]
-    settings = shape.without_aliases([*guess, *columns.number_settings] or swept[:1])
+    settings = shape.without_aliases(
+        list(dict.fromkeys([*guess, *columns.number_settings])) or swept[:1]
+    )
     if not settings or columns.runs:
         return settings
     return settings + shape.telling_apart(columns.without_identifiers(columns.numbers), settings)

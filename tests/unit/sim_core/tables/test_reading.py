@@ -299,3 +299,11 @@ def test_lines_that_a_spreadsheet_has_put_in_quotes_are_read():
     wrapped = ('"' + line.replace('"', "", 2).replace('"', '""') + '"' for line in lines)
     Path("wrapped.csv").write_text("\n".join(wrapped))
     assert "+40.0 ± 2.3" in compared("wrapped.csv", "--metric=max(count tadpoles)")[1]
+
+
+def test_advice_names_each_setting_once():
+    rows = [(load, year, seed) for load in (0.2, 0.5) for year in (1, 2) for seed in range(4)]
+    frame = pd.DataFrame(rows, columns=["load", "year", "seed"])
+    frame["wait"] = np.random.default_rng(1).random(len(frame))
+    offered = [words[words.index("--point") + 1] for words in choices(saved(frame)).values()]
+    assert "load,year" in offered
