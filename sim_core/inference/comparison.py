@@ -1,6 +1,7 @@
 """The comparison of a point with its baseline in one metric.
 
-`judging.py` makes a `Comparison`, or `over_draws.py` if inputs are uncertain. `answers/comparisons/verdicts.py` puts it into words.
+`judging.py` makes a `Comparison`, or `over_draws.py` if inputs are uncertain.
+`answers/comparisons/verdicts.py` puts it into words.
 """
 
 from __future__ import annotations
