@@ -179,7 +179,11 @@ def _has_fallen_back(earlier, request, done, reading):
 
 def _changed_results(known, study, reading):
     """Yield what a command has changed although it had nothing to simulate."""
-    judged = () if study.max_value == known.study.max_value else ("state", "error")
     for key, run in known.reading.runs.items():
         now = reading.runs[key]
-        yield from differences(run | {name: now[name] for name in judged}, now, f"runs {key}")
+        expected = dict(run)
+        if study.max_value != known.study.max_value:
+            # Another check keeps other runs, from which outcomes such as `max(x)` are chosen again.
+            chosen = (name for name in run.keys() ^ now.keys() if "(" in name)
+            expected |= {name: now.get(name) for name in ("state", "error", *chosen)}
+        yield from differences(expected, now, f"runs {key}")
