@@ -122,13 +122,9 @@ def move(moved: Callable[[str], str]) -> None:
 
 def forget() -> None:
     """Forget the files of earlier runs."""
-    _read.clear()
-    _extended.clear()
+    forget_accesses()
     _used.clear()
     _seeds.clear()
-    written.clear()
-    for files in _searched.values():
-        files.clear()
 
 
 def forget_written(paths: Iterable[str]) -> None:
@@ -136,6 +132,19 @@ def forget_written(paths: Iterable[str]) -> None:
     for path in paths:
         del written[path]
         _extended.pop(path, None)
+
+
+def forget_accesses() -> None:
+    """Forget what an earlier run has read, sought and written, if the next one imports the model again.
+
+    That run would otherwise count the other's outputs as its inputs. The uses stay, because a library
+    that stays loaded is noted only once.
+    """
+    _read.clear()
+    _extended.clear()
+    written.clear()
+    for files in _searched.values():
+        files.clear()
 
 
 def note_output(path: Path, *, is_appended: bool = False) -> None:

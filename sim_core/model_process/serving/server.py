@@ -176,7 +176,7 @@ def answer_and_forget(
         finish_and_exit(last, responses, before, is_server=True)
     if request.get("is_protected"):  # only now, since an exit handler may write a file too
         end_protection()
-    opened.forget_written(list(opened.written))
+    opened.forget_accesses()
     send(responses, last)
 
 

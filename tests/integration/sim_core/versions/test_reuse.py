@@ -338,3 +338,18 @@ def test_manifests_are_read_from_postgresql(postgres):
     shutil.rmtree("workspace")  # as another workspace with the same server
     assert "Run the same command again" in command(*model).err
     assert results(*model) == ([9], 1)
+
+
+@pytest.mark.parametrize(
+    "writing",
+    [
+        "os.makedirs(f'made/{seed}/empty'); open(f'made/{seed}/a.txt', 'w').close()",
+        "os.path.exists(db := f'{seed}.db'); sqlite3.connect(db).execute('create table t(x)').connection.close()",
+    ],
+    ids=["new folder", "database"],
+)
+def test_output_of_one_run_is_no_input_of_the_next_in_its_process(writing):
+    write({"m.py": f"import os, sqlite3\ndef f(seed):\n    {writing}\n    return 1"})
+    settings = "experiment.name=e", "isolation=reimport", "check_seed=false", TWO
+    assert results("m.py:f", *settings) == ([1, 1], 0)
+    assert results("m.py:f", *settings) == ([1, 1], 2)
