@@ -1,6 +1,7 @@
 """What is said if a run's settings are wrong, or its files cannot be written or read."""
 
 import hashlib
+import sys
 
 import pytest
 
@@ -34,7 +35,10 @@ def test_value_that_a_lookup_lacks_is_named():
         with_values(settings, {"drug": "b"})
 
 
-@pytest.mark.parametrize(("name", "words"), [("short", "is too short"), ("", "Is a directory")])
+FOLDER_ERROR = "Permission denied" if sys.platform == "win32" else "Is a directory"
+
+
+@pytest.mark.parametrize(("name", "words"), [("short", "is too short"), ("", FOLDER_ERROR)])
 def test_unusable_checkpoint_key_is_refused(tmp_path, monkeypatch, name, words):
     (tmp_path / "short").write_text("secret\n")
     monkeypatch.setenv(KEY_FILE, str(tmp_path / name))

@@ -218,6 +218,7 @@ def test_ambiguous_file_gets_its_cause(rows, options, reason):
 )
 def test_no_hint_for_a_table_of_means_takes_settings_for_replicates(rows):
     said = call("compare", saved(rows.replace(" ", "\n"))).err
+    said = said.replace("'", "")  # PowerShell needs quotes around commas
     hints = re.findall(r"(?m)^ +quorumlab compare results.dat (.*)", said)
     assert "--point rule,city,load" in hints
     for hint in hints:
@@ -227,7 +228,7 @@ def test_no_hint_for_a_table_of_means_takes_settings_for_replicates(rows):
 
 def test_numbers_that_each_point_repeats_are_not_taken_for_a_result():
     done = call("compare", saved("rule,load,x\na,0.5,1.2\na,0.9,5.3\nb,0.5,2.2\nb,0.9,8.2"))
-    assert (done.code, "--point rule,load" in done.err) == (2, True)
+    assert (done.code, "--point rule,load" in done.err.replace("'", "")) == (2, True)
 
 
 def test_workbook_is_measured_unpacked(monkeypatch):

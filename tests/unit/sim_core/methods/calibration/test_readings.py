@@ -34,7 +34,8 @@ def advice(text, unit="step", **settings):
     """Return the settings that a refusal offers, as Hydra reads them."""
     with pytest.raises(UserError) as refusal:
         read(text, unit, **settings)
-    words = re.findall(r"'calibrate\.\w+=\{.*\}'|calibrate\.\w+=[\w.-]*\w", str(refusal.value))
+    quoted = r"""['"]calibrate\.\w+=\{.*\}['"]"""
+    words = re.findall(rf"{quoted}|calibrate\.\w+=[\w.-]*\w", str(refusal.value))
     parsed = OverridesParser.create().parse_overrides([shlex.split(word)[0] for word in words])
     return [{each.key_or_group.removeprefix("calibrate."): each.value()} for each in parsed]
 
