@@ -112,7 +112,8 @@ def number_axis(name: str, values: Values, *, is_log: bool, is_share: bool = Fal
     low = float(values.min())
     high = float(values.max())
     if low > 0:
-        return replace(linear, scale="log", ticks=_round_numbers(low, high), least=low / 2)
+        ends = (low, high) if low < high else (low / 2, high * 2)  # one tick would show no scale
+        return replace(linear, scale="log", ticks=_round_numbers(*ends), least=low / 2)
     max_ticks = MOST_TICKS // 2 if low < 0 < high else MOST_TICKS
     below, above = (_beyond_zero(smallest, end, max_ticks) for end in (-low, high))
     ticks = (*(-tick for tick in reversed(below)), *([0.0] if high >= 0 else []), *above)

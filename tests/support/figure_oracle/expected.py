@@ -155,7 +155,9 @@ class _Curves:
         if self.description.kind == "runs" and not curves[0].is_theory:
             groups = grouped(self.layout.cells, facet + colour).values()
             return list(map(self._with_runs, curves, groups))
-        return _drawn_once(curves) if curves[0].is_theory and colour else curves
+        if not (curves[0].is_theory and colour):
+            return curves
+        return _drawn_once(curves, names_colour=any(name in entry for name in colour))
 
     def _with_runs(self, curve, cells):
         times = self._times(curve.outcome)
@@ -302,7 +304,7 @@ def _divided(values, control):
     return values / estimates.as_unit(mean).to_numpy()
 
 
-def _drawn_once(curves):
+def _drawn_once(curves, *, names_colour):
     """Return one neutral curve for each panel, if a theory is the same for all colours."""
     panels = {}
     for curve in curves:
@@ -311,7 +313,8 @@ def _drawn_once(curves):
     for same_panel in panels.values():
         rows = pd.concat([curve.rows for curve in same_panel])
         at_x = rows.groupby("x")["value"]
-        if not np.allclose(at_x.min(), at_x.max()):
+        never_meet = len(same_panel) > 1 and at_x.size().max() == 1
+        if not np.allclose(at_x.min(), at_x.max()) or (names_colour and never_meet):
             return curves
         rows = rows.drop_duplicates("x").sort_values("x", ignore_index=True)
         once.append(replace(same_panel[0], colour={}, rows=rows, is_neutral=True))

@@ -27,7 +27,7 @@ def judge(picture, expected):
     for panel in picture.panels:
         named = [key for key in keys if _heads(panel, key)]
         if len(named) != 1:
-            if panel.marks:
+            if panel.marks and any(curve.has_values for curve in expected.curves):
                 found.append(Mismatch("wrong heading", f"{panel.headings} stands for {named}"))
             continue
         if named[0] in seen:

@@ -212,9 +212,13 @@ def _sweeps_around_a_base(rng, defaults):
 def _grid_and_formula(rng, defaults):
     """The derived size meets the grid's sizes at the doses 1, 2 and 4."""
     doses = sorted(rng.sample([1, 2, 3, 4], rng.choice([2, 3])))
+    sizes = sorted(rng.sample([10, 20, 40], 2))
+    scaled = rng.choice([doses, [*doses, 6]])
+    if all(dose * 10 in sizes for dose in scaled):  # numbers would then describe every point
+        scaled = [*doses, 6]
     parts = [
-        ("fixed", {"dose": doses, "size": sorted(rng.sample([10, 20, 40], 2))}),
-        ("scaled", {"dose": rng.choice([doses, [*doses, 6]]), "size": [SIZE_FORMULA]}),
+        ("fixed", {"dose": doses, "size": sizes}),
+        ("scaled", {"dose": scaled, "size": [SIZE_FORMULA]}),
     ]
     return dict(rng.sample(parts, 2))
 

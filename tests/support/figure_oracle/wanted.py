@@ -2,7 +2,7 @@
 
 import math
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
 from itertools import pairwise
@@ -183,12 +183,13 @@ class _Wishes:
         """A panel that shows some runs must show all."""
         has_runs = any(mark.kind == "run" for mark in self.panel.marks)
         is_required = self.expected.needs_runs or has_runs
-        for row in self.filled:
-            for value in row.get("dots", ()):
+        for row in self.rows:
+            dots = row.get("dots", ())
+            has_mean = not math.isnan(row["value"])
+            for value in dots if isinstance(dots, Iterable) else ():
                 if not math.isnan(value):
-                    yield Wanted(
-                        ("run",), _at(row["x"], value), is_required, [row | {"run": value}]
-                    )
+                    place = _at(row["x"], value)
+                    yield Wanted(("run",), place, is_required and has_mean, [row | {"run": value}])
 
     def _intervals(self, *, is_joined, ends=("low", "high")):
         is_claimed = self.needs_intervals
