@@ -30,6 +30,7 @@ TESTS = {
     "test_paths_without_a_regular_file_are_refused": "named pipes",
     "test_ray_is_started_from_a_number_of_nodes_on": "Ray",
     "test_reader_sees_the_old_content_or_the_new_one": "modes of files",
+    "test_terminal_forgets_the_runs_that_have_ended": "Linux, where its limit was measured",
     "test_without_a_token_nothing_is_asked": "Ray",
     "test_writing_creates_the_folder_and_closes_all_files": "a count of descriptors",
 }
