@@ -316,6 +316,7 @@ def _drawn_once(curves, *, names_colour):
         never_meet = len(same_panel) > 1 and at_x.size().max() == 1
         if not np.allclose(at_x.min(), at_x.max()) or (names_colour and never_meet):
             return curves
-        rows = rows.drop_duplicates("x").sort_values("x", ignore_index=True)
+        places = sorted(set(rows["x"]), key=lambda x: (isinstance(x, str), x))
+        rows = rows.drop_duplicates("x").set_index("x").loc[places].reset_index()
         once.append(replace(same_panel[0], colour={}, rows=rows, is_neutral=True))
     return once
