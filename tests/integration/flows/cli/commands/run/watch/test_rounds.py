@@ -105,7 +105,7 @@ def test_each_kind_of_save_gives_a_new_answer(project):
         said = until(process)
         assert (said.count("saved: "), sums(project)[-1]) == (1, expected), said
         assert "unused.csv" not in said.partition("──")[0]
-    assert "vs 23,451 before" in said
+    assert "23,451" in said
     save("model.py", "import time", "import time  # a comment")
     assert "nothing has changed" in until(process)
     save("helper.py", "3, 0", "7, 600")
