@@ -4,9 +4,6 @@
 BIN       := .venv/bin
 READY     := .venv/.ready
 READY_DEV := .venv/.ready-dev
-# A second environment, for the tests that need Python 3.11. OLD_PYTHON may be the path of one.
-OLD_VENV  := .venv/python3.11
-OLD_PYTHON ?= 3.11
 MINUTES   ?= 10
 SCHEDULES ?= 10000
 SEED      ?= 1
@@ -23,26 +20,21 @@ NIGHT     ?= today
 SYSTEMS   ?= win32 darwin
 WINE_FOLDER ?= .venv/windows
 
-.PHONY: help setup setup-dev setup-old-python setup-windows run test test-all test-windows test-old-python test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
+.PHONY: help setup setup-dev setup-windows run test test-all test-windows test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
 
 help:  ## show this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | awk -F'\t' '{printf "  make %-15s %s\n", $$1, $$2}'
 
-setup: $(READY)  ## create .venv with every locked package (PYTHON=3.12 chooses its Python)
+setup: $(READY)  ## create .venv with every locked package (PYTHON=PATH chooses the interpreter)
 setup-dev: $(READY_DEV)
-setup-old-python: $(OLD_VENV)/.ready
 
-$(READY): requirements.lock requirements-bootstrap.lock pyproject.toml deployments/setup.sh deployments/ray/quorumlab.sbatch
+$(READY): requirements.lock requirements-bootstrap.lock .python-version pyproject.toml deployments/setup.sh deployments/ray/quorumlab.sbatch
 	@deployments/setup.sh requirements.lock
 	@touch $@
 
-$(READY_DEV): requirements.lock requirements-dev.lock requirements-bootstrap.lock pyproject.toml deployments/setup.sh deployments/ray/quorumlab.sbatch
+$(READY_DEV): requirements.lock requirements-dev.lock requirements-bootstrap.lock .python-version pyproject.toml deployments/setup.sh deployments/ray/quorumlab.sbatch
 	@deployments/setup.sh requirements.lock requirements-dev.lock
 	@touch $(READY) $@
-
-$(OLD_VENV)/.ready: $(READY_DEV)
-	@PYTHON=$(OLD_PYTHON) QUORUMLAB_VENV=$(OLD_VENV) deployments/setup.sh requirements.lock requirements-dev.lock
-	@touch $@
 
 run: setup  ## run the quick-start experiment on Ray, or in worker processes if Ray cannot start
 	@echo "Fifty nodes vote on signatures of attacks. Ten of them collude. Are five voters enough?"
@@ -54,9 +46,6 @@ test: setup-dev  ## run the unit tests and a smoke test (minutes)
 test-all: test  ## also run the tests with services (Prefect, Ray, PostgreSQL, MLflow, browser) and test-share, or one PART of all, such as PART=1/4
 	@echo "To repeat the nightly tests among these: make test-share COMMIT=$(COMMIT)"
 	@$(WITH_SERVICES) --share=$(COMMIT) --part=$(PART) --durations 15 --ignore tests/integration/end_to_end/test_smoke.py
-
-test-old-python: setup-old-python  ## run the tests that need Python 3.11, in a second environment; a skip fails
-	@$(OLD_VENV)/bin/python -m pytest -n auto --maxprocesses 4 --old-python tests
 
 setup-windows: setup-dev
 	@tests/windows/wine.sh $(WINE_FOLDER)
@@ -72,7 +61,6 @@ test-share: setup-dev  ## run the quick nightly tests, and the few that COMMIT (
 test-nightly: setup-dev  ## run tonight's long tests (hours), with NIGHT=all those of the whole week, or one PART, such as PART=3/12
 	@$(WITH_SERVICES) -m nightly --night=$(NIGHT) --part=$(PART)
 
-test-containers: export PYTHON ?= $(if $(filter official,$(BASE_IMAGES)),3.13,3.11)
 test-containers: setup-dev  ## build the image, and run it in Compose and in pods (as root; BASE_IMAGES=official pulls the base images)
 	@tests/support/containers/run.sh
 
@@ -116,7 +104,7 @@ format: setup-dev  ## rewrite the code in the project's format
 	@$(BIN)/ruff check --fix .
 
 RESOLUTION ?= highest
-LOCK := uv pip compile --quiet $(if $(UPGRADE),--upgrade) --universal --python-version 3.11 --generate-hashes --no-emit-index-url --no-header --no-annotate
+LOCK := uv pip compile --quiet $(if $(UPGRADE),--upgrade) --universal --python-version $(shell cat .python-version) --generate-hashes --no-emit-index-url --no-header --no-annotate
 lock: setup  ## update the lock files from pyproject.toml (UPGRADE=1 takes the newest versions, or with RESOLUTION=lowest-direct the oldest)
 	@PATH=$$PATH:.uv/bin $(LOCK) --resolution $(RESOLUTION) pyproject.toml --extra all --group build -o requirements.lock
 	@PATH=$$PATH:.uv/bin $(LOCK) --group dev -c requirements.lock -o requirements-dev.lock

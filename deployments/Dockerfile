@@ -1,7 +1,7 @@
 # One image for Prefect's server and worker, MLflow, the dashboard, Ray. From the checkout:
 #   docker build --file deployments/Dockerfile --tag quorumlab:0.8.0 .
 # For reproducible builds, pin the base image: --build-arg PYTHON=python@sha256:...
-ARG PYTHON=python:3.13-slim-bookworm
+ARG PYTHON=python:3.14-slim-bookworm
 
 FROM ${PYTHON} AS build
 WORKDIR /app

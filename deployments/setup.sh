@@ -1,8 +1,9 @@
 #!/bin/sh
-# Create or update .venv (or the folder QUORUMLAB_VENV, relative to the clone) from lock files:   deployments/setup.sh LOCK...
-# Uses the first of Python 3.13, 3.12, 3.11 and 3.14 that runs here (or PYTHON); if there is none, uv downloads one.
+# Create or update .venv from lock files:   deployments/setup.sh LOCK...
+# Uses the Python of .python-version (or the interpreter PYTHON); if there is none, uv downloads one.
 set -eu
-venv=${QUORUMLAB_VENV:-.venv}
+venv=.venv
+version=$(cat .python-version)
 
 if [ "$(uname -sm)" = "Darwin x86_64" ]; then
     echo "make: Ray and Numba have no packages for Intel Macs. Use Apple silicon (without Rosetta) or Linux" >&2
@@ -12,7 +13,7 @@ uv=$(command -v uv || echo .uv/bin/uv)
 if ! "$uv" --version >/dev/null 2>&1; then
     echo "set-up 1/4: uv, which installs packages"
     # A command may exist and still fail, as pyenv's shims do.
-    for python in ${PYTHON:-} python3 python3.14 python3.13 python3.12 python3.11; do
+    for python in ${PYTHON:-} python3 "python$version"; do
         "$python" -m venv --clear .uv >/dev/null 2>&1 && break
     done
     if [ ! -x .uv/bin/pip ]; then
@@ -23,12 +24,10 @@ if ! "$uv" --version >/dev/null 2>&1; then
     .uv/bin/pip install --quiet --disable-pip-version-check --require-hashes -r requirements-bootstrap.lock
     uv=.uv/bin/uv
 fi
-if ! "$venv/bin/python" -c "" 2>/dev/null; then
-    for python in ${PYTHON:-3.13 3.12 3.11 3.14}; do
-        "$uv" venv --quiet --clear --no-python-downloads --python "$python" "$venv" 2>/dev/null && break
-    done
-    [ -x "$venv/bin/python" ] || "$uv" venv --quiet --clear --python "${PYTHON:-3.13}" "$venv"
-fi
+case $("$venv/bin/python" --version 2>/dev/null) in
+"Python $version."*) ;;
+*) "$uv" venv --quiet --clear --python "${PYTHON:-$version}" "$venv" ;;
+esac
 echo "set-up 2/4: $("$venv/bin/python" --version) in $venv"
 echo "set-up 3/4: packages (about 2 GB, once; this takes a few minutes)"
 "$uv" pip sync --quiet --python "$venv/bin/python" --require-hashes "$@"

@@ -29,7 +29,6 @@ import hashlib
 import json
 import sys
 from collections.abc import Iterator
-from contextlib import suppress
 from functools import cache
 from importlib.metadata import Distribution, PackageNotFoundError, version
 from importlib.util import decode_source
@@ -37,7 +36,6 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO
 
-PARSE_ATTEMPTS = 100
 CHUNK_BYTES = 2**18
 ITEMS_AT_ONCE = 1_000
 
@@ -171,8 +169,8 @@ def library_versions(dist: Distribution | None) -> dict[str, str]:
 def meaning(source: str, *, keep_errors: bool = False) -> str:
     """Return the syntax tree of a module without docstrings, comments and error messages.
 
-    Python 3.11, 3.12 and 3.13 return the same text. `keep_errors` is for code whose exceptions may
-    carry results.
+    The text does not depend on the version of Python. `keep_errors` is for code whose exceptions
+    may carry results.
 
     >>> meaning('x = 1  # one') == meaning('"A"; x=1')
     True
@@ -180,7 +178,7 @@ def meaning(source: str, *, keep_errors: bool = False) -> str:
     True
     """
     strip = _StripDocstrings() if keep_errors else _StripText()
-    return _dump(strip.visit(_parse(source)))
+    return _dump(strip.visit(ast.parse(source)))
 
 
 class _StripDocstrings(ast.NodeTransformer):
@@ -207,11 +205,3 @@ def _dump(value: Any) -> str:
     if isinstance(value, list):
         return f"[{', '.join(map(_dump, value))}]"
     return repr(value)
-
-
-def _parse(source: str) -> ast.Module:
-    """Parse a module, with retries: Python 3.11 can fail when two threads parse at once."""
-    for _ in range(PARSE_ATTEMPTS):
-        with suppress(SystemError):  # "AST constructor recursion depth mismatch"
-            return ast.parse(source)
-    return ast.parse(source)

@@ -19,15 +19,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"]
         part: [1/4, 2/4, 3/4, 4/4]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare
-        with:
-          python: ${{ matrix.python }}
       - run: .ci/run
         env:
           PART: ${{ matrix.part }}
@@ -43,7 +40,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: make setup-dev
       - run: .venv/bin/quorumlab run simulation.nodes=10 simulation.steps=20 experiment.replicates=2
       - run: .venv/bin/python -m tests.benchmarks.programs everyday_mesa --scale 0.2 --repeat 1
@@ -61,10 +58,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - name: Follow the README
         run: |
-          py -3.13 -m venv .venv
+          py -3.14 -m venv .venv
           Set-ExecutionPolicy RemoteSigned -Scope Process -Force
           .venv\Scripts\Activate.ps1
           python -m pip install .

@@ -20,7 +20,6 @@ jobs:
           - test-nightly PART=2/4
           - test-nightly PART=3/4
           - test-nightly PART=4/4
-          - test-old-python
           - check
           - planted-faults
     steps:
@@ -29,8 +28,6 @@ jobs:
           fetch-depth: 0 # tests run earlier releases
           persist-credentials: false
       - uses: ./.github/actions/prepare
-        with:
-          python: "3.13"
       - name: Allow the sandbox in which faults are planted
         if: matrix.target == 'planted-faults'
         run: |
@@ -48,8 +45,6 @@ jobs:
           fetch-depth: 0 # one container runs the last release
           persist-credentials: false
       - uses: ./.github/actions/prepare
-        with:
-          python: "3.13"
       - name: Install micromamba, which fetches Compose and Kubernetes
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba
@@ -64,8 +59,6 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare
-        with:
-          python: "3.13"
       - run: |
           sudo apt-get update
           sudo apt-get install --yes --no-install-recommends slurmctld slurmd slurm-client munge
@@ -80,8 +73,6 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare
-        with:
-          python: "3.13"
       - run: make setup-dev
       - run: >
           .uv/bin/uv pip install --python .venv/bin/python --upgrade
@@ -94,15 +85,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - {python: "3.11", resolution: lowest-direct}
-          - {python: "3.13", resolution: highest}
+        resolution: [lowest-direct, highest]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare
-        with:
-          python: ${{ matrix.python }}
       - run: make lock UPGRADE=1 RESOLUTION=${{ matrix.resolution }}
       - run: make test-all

@@ -22,11 +22,8 @@ jobs:
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6 # the site needs none of the data sets of ./.github/actions/prepare
-        with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: make docs
-        env:
-          PYTHON: "3.13"
       - uses: actions/upload-pages-artifact@v4
         with:
           path: site

@@ -9,7 +9,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar, TypeVarTuple
+from typing import Any
 
 import altair as alt
 import httpx
@@ -27,9 +27,6 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.services.service_processes import MLFLOW, PREFECT, address_of, password_of
 
-Answer = TypeVar("Answer")
-Arguments = TypeVarTuple("Arguments")
-
 MAX_REASON = 400
 
 
@@ -38,7 +35,7 @@ def workspace() -> Workspace:
     return Workspace(workspace_folder())
 
 
-def query(
+def query[*Arguments, Answer](
     function: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments
 ) -> Answer | None:
     """Run a cached query on the ledger.

@@ -114,7 +114,7 @@ def _read_citation(file: Path | None) -> tuple[str, list[dict[str, Any]]]:
         citation = yaml.safe_load(decoded(file.read_bytes())) if file else None
     except NotUtf8 as error:
         raise UserError(f"CITATION.cff: {error}") from None
-    except (yaml.YAMLError, ValueError):
+    except yaml.YAMLError, ValueError:
         citation = None
     if not isinstance(citation, dict):
         return "", []

@@ -142,7 +142,7 @@ def _packages_of(python: str) -> Mapping[str, Mapping[str, str | None]]:
     """
     try:
         version, listing = json.loads(_run(python, "-I", "-c", LIST_PACKAGES).stdout)
-    except (OSError, ValueError):  # the interpreter is gone, so pin only the recorded versions
+    except OSError, ValueError:  # the interpreter is gone, so pin only the recorded versions
         return {}
     installed = {
         str(canonicalize_name(name)): _Package(*fields) for name, fields in listing.items()

@@ -128,7 +128,7 @@ def _rows_of(
         rows = listed_rows(design)
     given = [given_in(factors, row) for row in rows]
     if names:
-        labels = list(zip(names, map(Coordinates.named, names, given), strict=True))
+        labels = list(zip(names, map(Coordinates.named, names, given, strict=True), strict=True))
     else:
         labels = _numbers(given) if isinstance(design, SampledDesign) else _labels(given)
     return factors, given, labels, place
@@ -149,7 +149,7 @@ def _labels(rows: Sequence[dict[str, Any]]) -> list[Labelled]:
 
     If any label is too long or not unique, the rows are numbered instead: `p1`, `p2` and so on.
     """
-    labels = ["_".join(map(_label, row, row.values())) or BASE for row in rows]
+    labels = ["_".join(map(_label, row, row.values(), strict=True)) or BASE for row in rows]
     if len(set(labels)) < len(rows) or max(map(len, labels)) > MAX_LABEL:
         return _numbers(rows)
     return list(zip(labels, map(_spelled, rows), strict=True))

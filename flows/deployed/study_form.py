@@ -248,7 +248,7 @@ class _Sweep:
         Raises:
             ConfigurationError: a form may not choose one of the values.
         """
-        is_same = len(values) == len(self.own) and all(map(_is_same, values, self.own))
+        is_same = len(values) == len(self.own) and all(map(_is_same, values, self.own, strict=True))
         if is_same or not values:
             return {}
         return {line: self._spellings(line, values) for line in self.lines}

@@ -15,7 +15,7 @@ from contextlib import closing
 from dataclasses import replace
 from functools import wraps
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ParamSpec
+from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
@@ -45,10 +45,9 @@ if TYPE_CHECKING:
 
 
 ModelArgument = str | Path | Callable[..., Any] | None
-P = ParamSpec("P")
 
 
-def _as_library_call(function: Callable[P, Results]) -> Callable[P, Results]:
+def _as_library_call[**P](function: Callable[P, Results]) -> Callable[P, Results]:
     """Wrap a function to collect its warnings and restore the caller's environment variables."""
 
     @wraps(function)

@@ -181,7 +181,7 @@ def live_link(session: Session) -> str | None:
             timeout=LINK_SECONDS,
         )
         experiment_id = int(response.raise_for_status().json()["experiment"]["experiment_id"])
-    except (httpx.HTTPError, OSError, ValueError, KeyError):  # publishing reports the cause
+    except httpx.HTTPError, OSError, ValueError, KeyError:  # publishing reports the cause
         return f"{ui_url}/experiments?{ONLY_TRAINING}&experimentSearchFilter={quote(title)}"
     search_filter = quote(runs_filter(session.name, None))
     return f"{ui_url}/experiments/{experiment_id}/runs?{ONLY_TRAINING}&searchFilter={search_filter}"

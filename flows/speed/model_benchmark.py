@@ -154,7 +154,7 @@ def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: 
     turns = take_turns(subjects, is_enough, show)
     timings = turns.timings
     times = turns.warm or turns.cold
-    rows = list(map(timing_row, subjects, timings, times))
+    rows = list(map(timing_row, subjects, timings, times, strict=True))
     sentences = list(on_warm_up(subjects[-1], timings[-1]))
     extra_fields = dict[str, Any]()
     if (growth := growth_of(plan.values, turns.with_size)) is not None:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -22,11 +22,10 @@ from quorumlab.sim_core.results.events import Values, scale_of
 MAX_ROWS = 100
 FAILED = "failed"
 """Stands in place of a mean whose runs have failed."""
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
-class TableColumn(Generic[T]):
+class TableColumn[T]:
     """A column of a table."""
 
     head: str
@@ -89,7 +88,7 @@ class ReportTable(NamedTuple):
     def with_rows(self, places: Sequence[int]) -> ReportTable:
         """Return the table with some of its rows."""
 
-        def kept(items: Sequence[T]) -> list[T]:
+        def kept[T](items: Sequence[T]) -> list[T]:
             return [items[place] for place in places] if items else []
 
         return self._replace(

@@ -280,7 +280,12 @@ def nearer_baseline(
     def at_distance(label: str, n_factors: int) -> str | None:
         settings = levels.get(label, [])
         return next(
-            (other for other in levels if sum(map(ne, settings, levels[other])) == n_factors), None
+            (
+                other
+                for other in levels
+                if sum(map(ne, settings, levels[other], strict=True)) == n_factors
+            ),
+            None,
         )
 
     point = at_distance(baseline, 2)

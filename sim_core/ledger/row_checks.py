@@ -219,9 +219,9 @@ def read_json(text: Any) -> Any:
     """Parse a JSON column. Invalid JSON is returned unchanged, so that row validation reports it."""
     try:
         return msgspec.json.decode(text)
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         pass  # Python's slower parser also takes NaN, and halves of characters
     try:
         return json.loads(text)
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         return text

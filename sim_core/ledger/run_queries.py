@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import TypeVar
 
 from sqlalchemy import ColumnElement, Text, cast, exists, func, select
 
@@ -27,7 +26,6 @@ from quorumlab.sim_core.ledger.experiments import (
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 
-Item = TypeVar("Item")
 HAS_BEGUN = (LINKS.run_state != State.PLANNED) | (LINKS.steps_done > 0)
 HAS_RESULT = SUMMARIES.c.run.is_not(None)
 LACKS_RESULT = SUMMARIES.c.run.is_(None)
@@ -42,7 +40,7 @@ def may_have_detail(key: str) -> ColumnElement[bool]:
     return cast(SUMMARIES.c.details, Text).contains(f'"{key}"', autoescape=True)
 
 
-def parts_of(items: Iterable[Item]) -> Iterator[list[Item]]:
+def parts_of[Item](items: Iterable[Item]) -> Iterator[list[Item]]:
     """Yield items in lists that fit into one IN (...), and take no more of them than that.
 
     >>> [len(part) for part in parts_of(range(2_500))]

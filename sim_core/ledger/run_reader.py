@@ -84,6 +84,6 @@ def _read_details(parsed: Callable[[bytes], Any], text: Any) -> Any:
         return {}
     try:
         parts = _PARTS.decode(text)
-    except (ValueError, TypeError, RecursionError):  # `checked_runs` judges what it is instead
+    except ValueError, TypeError, RecursionError:  # `checked_runs` judges what it is instead
         return read_json(text)
     return {key: parsed(bytes(part)) for key, part in parts.items()}

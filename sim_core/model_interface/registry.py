@@ -141,7 +141,7 @@ def stored_model(name: str) -> Model:
     """Return the model of stored runs, or a stand-in that can read them if it does not load."""
     try:
         return load_model(name)
-    except (ConfigurationError, ImportError):
+    except ConfigurationError, ImportError:
         return ABSENT
 
 

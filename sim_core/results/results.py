@@ -70,7 +70,7 @@ class ExperimentResults:
         if self._reported:
             return self
         records = with_stored_outcomes(self._ledger, self.records)
-        if all(map(is_, records, self.records)):
+        if all(map(is_, records, self.records, strict=True)):
             return self
         added = point_intervals(records, self.labels, meanings_of(records).added)
         points = [

@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, Self, TypeVar
+from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import Field, ValidationError, field_validator, model_validator
 
@@ -507,10 +507,7 @@ def _experiment(settings: type[ModelSettings], values: dict[str, Any]) -> Experi
     return experiment_with(settings).model_validate(values)
 
 
-Validated = TypeVar("Validated", bound=Frozen)
-
-
-def validated(kind: type[Validated], values: dict[str, Any]) -> Validated:
+def validated[Validated: Frozen](kind: type[Validated], values: dict[str, Any]) -> Validated:
     """Validate values against a schema.
 
     Raises:

@@ -8,7 +8,6 @@ import re
 import zipfile
 from collections.abc import Iterable, Sequence
 from functools import reduce
-from typing import TypeVar
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.tables.cells import MAX_ABSENT_CELLS
@@ -18,7 +17,6 @@ BYTES_PER_VALUE = 8
 TOO_LONG = "too-many-rows"
 ROWS_AROUND = 1_000
 """Room for the header, titles and comments, while it is not known which rows are data."""
-AnyRow = TypeVar("AnyRow", bound=Sequence[object])
 FILLED_CELL = re.compile(
     rb'<(?:\w+:)?c\s(?:[^<>]*?\s)?r="([A-Z]{1,3})(\d{1,7})"[^<>]*(?<!/)><(?!/)'
 )
@@ -36,7 +34,9 @@ def check_rows(n_rows: int, max_rows: int | None) -> None:
         )
 
 
-def rows_within(rows: Iterable[AnyRow], max_rows: int | None) -> list[AnyRow]:
+def rows_within[AnyRow: Sequence[object]](
+    rows: Iterable[AnyRow], max_rows: int | None
+) -> list[AnyRow]:
     """Return the rows of a text or a sheet. Empty ones do not count against the limit.
 
     Raises:

@@ -122,7 +122,7 @@ def _can_be_typeset(formula: str) -> bool:
 
     try:
         MathTextParser("path").parse(f"${formula}$")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True
 

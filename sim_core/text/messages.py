@@ -63,7 +63,7 @@ def shown(value: object) -> str:
     """
     try:
         text = repr(value)
-    except (ValueError, RecursionError):  # huge integers, deep nesting
+    except ValueError, RecursionError:  # huge integers, deep nesting
         return f"a {type(value).__name__} that is too large to show"
     if not isinstance(value, str):
         return shortened(text)

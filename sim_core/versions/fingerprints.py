@@ -82,7 +82,7 @@ def _meaning_of_code(content: bytes) -> str:
     try:
         with warnings.catch_warnings(action="ignore"):  # the model may never import this file
             return content_hash(meaning(importlib.util.decode_source(content), keep_errors=True))
-    except (SyntaxError, ValueError, RecursionError):  # a draft, or code for a newer Python
+    except SyntaxError, ValueError, RecursionError:  # a draft, or code for a newer Python
         return hashlib.sha256(content).hexdigest()
 
 
@@ -170,7 +170,7 @@ def _of_file(path: Path) -> str:
             return _read(path)
         stamp = found.st_ino, found.st_mtime_ns, found.st_ctime_ns
         return _remembered(path, found.st_size, stamp)
-    except (FileNotFoundError, PermissionError):  # the model cannot read it either
+    except FileNotFoundError, PermissionError:  # the model cannot read it either
         return MISSING
 
 

@@ -145,7 +145,7 @@ def _tree(content: bytes) -> ast.Module | None:
     try:
         with warnings.catch_warnings(action="ignore"):  # the model's own Python reports them
             return ast.parse(content)
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         return None
 
 

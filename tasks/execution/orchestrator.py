@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.tasks.execution.scheduling.batches import Batch
@@ -14,8 +14,6 @@ from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import LOG
 
-P = ParamSpec("P")
-Result = TypeVar("Result")
 MAX_THREADS = 1_000
 """Upper bound on batch threads.
 
@@ -33,7 +31,9 @@ class Orchestrator:
         """Logger of the stage that is running."""
         return LOG
 
-    def run(self, stage: Callable[P, Result], *arguments: P.args, **options: P.kwargs) -> Result:
+    def run[**P, Result](
+        self, stage: Callable[P, Result], *arguments: P.args, **options: P.kwargs
+    ) -> Result:
         """Run a stage and return its result."""
         return stage(*arguments, **options)
 

@@ -37,7 +37,7 @@ def main() -> None:
         while callable(message := driver.recv()):
             message()
         log, variables = message
-    except (EOFError, OSError):  # the driver is gone
+    except EOFError, OSError:  # the driver is gone
         return
     os.environ.update(variables)
     with open_log(log, is_worker=True):

@@ -21,7 +21,7 @@ import queue
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, ParamSpec, TypeVar, cast
+from typing import Any, cast
 
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.system.log import BothLoggers
@@ -36,8 +36,6 @@ NICE = 5
 
 With an even lower priority, other programs could starve the helpers.
 """
-P = ParamSpec("P")
-Result = TypeVar("Result")
 
 
 class PreparedPool:
@@ -70,7 +68,9 @@ class PreparedPool:
             self._free.put(helper)
             self.n_started += 1
 
-    def call(self, work: Callable[P, Result], *arguments: P.args, **options: P.kwargs) -> Result:
+    def call[**P, Result](
+        self, work: Callable[P, Result], *arguments: P.args, **options: P.kwargs
+    ) -> Result:
         """Call `work` in a helper, or in this process if there is none, and return the result.
 
         This method is thread-safe.
@@ -95,7 +95,7 @@ class PreparedPool:
             if helper is not None:
                 helper.connection.send(request)
                 answer = helper.connection.recv()
-        except (EOFError, OSError):
+        except EOFError, OSError:
             # For example, the helper ran out of memory. If the cause is a bug, the bug will also
             # appear when the driver repeats the call.
             assert helper is not None

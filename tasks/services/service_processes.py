@@ -111,7 +111,7 @@ def _serves_another(service: Service, folder: Path) -> bool:
     original_record = Path(service.log).parent.parent / RECORD
     try:
         return original_record.is_absolute() and not original_record.samefile(folder / RECORD)
-    except (FileNotFoundError, NotADirectoryError):  # the workspace has moved
+    except FileNotFoundError, NotADirectoryError:  # the workspace has moved
         return False
     except PermissionError:
         return True

@@ -117,7 +117,7 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
     name = session.name
     try:
         requested = method.next_round(so_far)
-    except (ConfigurationError, RunFailed):  # resuming would only raise the same error
+    except ConfigurationError, RunFailed:  # resuming would only raise the same error
         ledger.set_experiment(name, was=State.RUNNING, state=State.FAILED)
         raise
     if requested is None or not so_far.lacks(requested):

@@ -139,7 +139,7 @@ def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
     try:
         with reading_json(folder / SUMMARY, "runs") as summary:
             before = _heads_by_state((run["state"], run["ledger_head"]) for run in summary["runs"])
-    except (FileNotFoundError, ValueError, KeyError):
+    except FileNotFoundError, ValueError, KeyError:
         return False
     return before != _heads_by_state(
         (run.state, run.stored.ledger_head) for run in outcome.results.records
@@ -415,7 +415,7 @@ class GeneratedFiles:
                 record["made_of"] == self.origin
                 and record["files"] == self._modification_times(files)
             )
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             return False
 
     def note(self) -> None:

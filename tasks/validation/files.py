@@ -32,5 +32,5 @@ def has_suites(folder: Path, report: ValidationReport) -> bool:
 def _is_written(folder: Path, report: ValidationReport) -> bool:
     try:
         return bool(read_json(folder / REPORT) == report.to_json())
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return False

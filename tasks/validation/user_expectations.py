@@ -92,7 +92,7 @@ def check_expectations(
     from quorumlab.tasks.validation.table_checks import Check, check_table  # imports pandas
     from quorumlab.tasks.validation.tables import table_names
 
-    checks = list(map(Check, expectations, own_expectations(expectations)))
+    checks = list(map(Check, expectations, own_expectations(expectations), strict=True))
     tables = table_names(runs)
     intact_runs = [run for run in runs if run.run_key not in breaking_rules]
     for table in dict.fromkeys(expectation.table for expectation in expectations):

@@ -1,20 +1,13 @@
 name: Prepare
 description: Install quorumlab with its test tools, and fetch the public data sets.
 
-inputs:
-  python:
-    description: Version of Python
-    required: true
-
 runs:
   using: composite
   steps:
     - uses: actions/setup-python@v6
       with:
-        python-version: ${{ inputs.python }}
+        python-version-file: .python-version
     - shell: bash
-      env:
-        PYTHON: ${{ inputs.python }}
       run: |
         make setup-dev
         for name in nsl_kdd smtp nab; do

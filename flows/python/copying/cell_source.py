@@ -70,7 +70,7 @@ def parsed(text: str) -> ast.Module:
     try:
         with warnings.catch_warnings(action="ignore"):  # already shown when the cell ran
             tree = ast.parse(text)
-    except (SyntaxError, ValueError):  # such a cell has defined nothing
+    except SyntaxError, ValueError:  # such a cell has defined nothing
         return ast.Module([], [])
     if "marimo.App(" in text:
         tree.body = [statement for node in tree.body for statement in _as_marimo_runs(node)]

@@ -58,7 +58,6 @@ from quorumlab.flows.python.copying.lost_changes import (
 from quorumlab.flows.python.copying.module_parts import ModuleParts
 from quorumlab.flows.python.copying.set_up import SetUp
 from quorumlab.flows.python.copying.tracing import Change
-from quorumlab.flows.python.copying.values import copying_iterators
 from quorumlab.flows.python.imported.model_objects import expect_unchanged
 from quorumlab.flows.python.imported.sources import is_own, sources_of
 from quorumlab.sim_core.errors import ConfigurationError
@@ -241,7 +240,6 @@ def _is_written(change: Change, writer: Definitions, assigned: set[str]) -> bool
     return is_of_cells or id(holder) in writer.copied or change.way[-1][1] in assigned
 
 
-@copying_iterators()
 def _write_draft(
     cells: Cells,
     path: Path,

@@ -83,7 +83,7 @@ def _compile_original_and_unparsed(tree: ast.Module) -> list[tuple[CodeType, Cod
             first = compile(tree, "", "exec", flags, dont_inherit=True)
             second = compile(ast.unparse(tree), "", "exec", flags, dont_inherit=True)
         return list(zip(codes_in(first), codes_in(second), strict=True))
-    except (SyntaxError, ValueError):  # the code is then compared as it is
+    except SyntaxError, ValueError:  # the code is then compared as it is
         return []
 
 

@@ -155,5 +155,5 @@ def _takes_seed(callee: object) -> bool:
         return False
     try:
         return not SEED_PARAMETERS.isdisjoint(inspect.signature(callee).parameters)
-    except (TypeError, ValueError):  # a compiled function need not have a signature
+    except TypeError, ValueError:  # a compiled function need not have a signature
         return False

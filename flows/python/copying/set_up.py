@@ -154,7 +154,7 @@ class SetUp:
         for target in map(ast.unparse, targets):
             try:
                 value = eval(target, self.cells.variables)  # noqa: S307 - a look-up, from the caller's own script
-            except (AttributeError, LookupError):  # the line has not been executed
+            except AttributeError, LookupError:  # the line has not been executed
                 continue
             self.changed_names.update(re.findall(r"\w+", target))
             if target == filled:  # in place, because other modules may have imported it

@@ -32,7 +32,6 @@ import functools
 import math
 import os
 import sys
-import warnings
 import zlib
 from abc import ABC, abstractmethod
 from collections import deque
@@ -436,7 +435,7 @@ def _reduce_object(value: Any) -> tuple[Any, ...]:
 
 
 def _shallow_copy(value: object) -> object:
-    """Return what `copy.copy` returns, also for the iterators that Python 3.14 does not copy."""
+    """Return what `copy.copy` returns, also for the iterators that it refuses."""
     kind = type(value)
     if kind in ITERATOR_REDUCERS:
         constructor, arguments = ITERATOR_REDUCERS[kind](value)
@@ -450,20 +449,8 @@ def _shallow_copy(value: object) -> object:
 def _why_not_stored(kind: type) -> str:
     package = kind.__module__.split(".")[0]
     if package == "itertools":
-        return f"it is or holds an itertools.{kind.__name__}, which this Python cannot copy"
+        return f"it is or holds an itertools.{kind.__name__}, which Python cannot copy"
     return f"it is or holds a {package}.{kind.__name__}, which cannot be stored"
-
-
-@contextmanager
-def copying_iterators() -> Iterator[None]:
-    """Let Python 3.12 and 3.13 copy iterators such as `itertools.cycle` without a warning.
-
-    The warning says that Python 3.14 cannot copy them, and there they are refused by name. Until
-    then the copy is correct, and the caller's warning filters must not decide whether a model runs.
-    """
-    with warnings.catch_warnings():
-        warnings.filterwarnings("ignore", "Pickle, copy, .* from itertools", DeprecationWarning)
-        yield
 
 
 def _likely_modules(value: Any) -> Iterator[str]:

@@ -177,7 +177,7 @@ class _ScriptWays:
             return None
         try:
             return self._copy_model(file)
-        except (ConfigurationError, FileWriteError):  # an import needs no file
+        except ConfigurationError, FileWriteError:  # an import needs no file
             if file.left_state or file.lost:  # an import may not give the script's values either
                 raise
             return None
@@ -206,7 +206,7 @@ class _ScriptWays:
             way = _use_model_file(
                 self.model, ModelFile(self._path, text, self.script.name), self.files
             )
-        except (ConfigurationError, FileWriteError):  # importing the script needs no file
+        except ConfigurationError, FileWriteError:  # importing the script needs no file
             return self._import_script()
         return self._checked_import(way, Form.TOP_LEVEL)
 

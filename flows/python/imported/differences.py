@@ -171,7 +171,7 @@ def _literal_differences(
 ) -> Iterator[str]:
     try:
         written = ast.literal_eval(node or "")
-    except (ValueError, TypeError, SyntaxError):  # the value is computed, not a literal
+    except ValueError, TypeError, SyntaxError:  # the value is computed, not a literal
         return
     if type(in_memory) not in LITERALS:  # an enum, for instance, stores something else
         return

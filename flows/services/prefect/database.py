@@ -78,7 +78,7 @@ def is_migrated(database: Path) -> bool:
     """
     try:
         return _revision_of(database) == _newest_revision_file().read_text("utf-8")
-    except (OSError, sqlite3.Error):  # the revision is unknown, so let Prefect check it
+    except OSError, sqlite3.Error:  # the revision is unknown, so let Prefect check it
         return False
 
 

@@ -12,51 +12,18 @@ Under `up`, a login to this server also logs the browser in to MLflow and the da
 from __future__ import annotations
 
 import os
-import sqlite3
 import sys
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
-from typing import Any, Self
+from typing import Any
 
 from prefect.server.database.configurations import AioSqliteConfiguration
 from prefect.server.database.dependencies import set_database_config
 from prefect.settings import PREFECT_API_DATABASE_CONNECTION_URL
-from sqlalchemy import event, make_url, text
-from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, AsyncSessionTransaction
+from sqlalchemy import make_url, text
+from sqlalchemy.ext.asyncio import AsyncSession, AsyncSessionTransaction
 
 from quorumlab.flows.services.login_gate import VARIABLE, offering_cookie
-
-
-class _Cursor(sqlite3.Cursor):
-    """A cursor that closes when its statement fails.
-
-    SQLAlchemy would leave the failed cursor to the garbage collector. In Python 3.11, freeing such
-    a cursor has to wait for the cursor's connection. If that connection is waiting for the write
-    lock, the event loop blocks for a minute, and so does the request that holds the lock.
-    """
-
-    def execute(self, *arguments: Any) -> Self:
-        try:
-            return super().execute(*arguments)
-        except Exception:
-            self.close()
-            raise
-
-    def executemany(self, *arguments: Any) -> Self:
-        try:
-            return super().executemany(*arguments)
-        except Exception:
-            self.close()
-            raise
-
-
-class _Connection(sqlite3.Connection):
-    def cursor(self, factory: Any = _Cursor) -> Any:
-        return super().cursor(factory)
-
-
-def _choose_connection(cparams: dict[str, Any], **_: object) -> None:
-    cparams["factory"] = _Connection
 
 
 class WaitingSqlite(AioSqliteConfiguration):
@@ -66,19 +33,12 @@ class WaitingSqlite(AioSqliteConfiguration):
     transaction holds the lock, Prefect responds with status 503.
     """
 
-    async def engine(self) -> AsyncEngine:
-        """Return Prefect's engine, configured to use `_Cursor`."""
-        engine = await super().engine()
-        if not event.contains(engine.sync_engine, "do_connect", _choose_connection):
-            event.listen(engine.sync_engine, "do_connect", _choose_connection, named=True)
-        return engine
-
     @asynccontextmanager
     async def begin_transaction(
         self,
         session: AsyncSession,
         with_for_update: bool = False,  # noqa: FBT001 - Prefect's signature
-    ) -> AsyncGenerator[AsyncSessionTransaction, None]:
+    ) -> AsyncGenerator[AsyncSessionTransaction]:
         """Begin a transaction, and wait until its session has the lock."""
         # Prefect would also apply `with_for_update` to every session that is opened within the
         # block. Pausing a work queue opens such a session to read, and that session would wait for

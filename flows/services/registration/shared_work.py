@@ -9,9 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
-Made = TypeVar("Made")
 _made: ContextVar[dict[str, Any]] = ContextVar("made")
 
 
@@ -25,7 +24,7 @@ def sharing_work() -> Iterator[None]:
         _made.reset(token)
 
 
-def shared(name: str, make: Callable[[], Made]) -> Made:
+def shared[Made](name: str, make: Callable[[], Made]) -> Made:
     """Return what was made under this name in the enclosing `sharing_work`, or else make it."""
     made = _made.get({})
     if name not in made:

@@ -112,7 +112,7 @@ def _profile_user_model(
                 show("profiling memory, which makes a run up to 20 times as slow")
                 try:
                     profile = replace(profile, memory=profile_memory(subject, profile.timing))
-                except (KeyboardInterrupt, RunFailed):
+                except KeyboardInterrupt, RunFailed:
                     console.print(for_terminal(f"the time profile is in {folder}"))
                     raise
                 _write_profile(profile, folder)

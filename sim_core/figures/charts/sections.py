@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     import altair as alt
@@ -18,7 +18,7 @@ class FigureChart(NamedTuple):
     tables: Sequence[FigureTable]
 
 
-Chart: TypeAlias = "alt.TopLevelMixin | FigureChart"
+type Chart = alt.TopLevelMixin | FigureChart
 Section = tuple[str, Mapping[str, Chart]]
 """A title, and Vega-Lite charts by name. They hold data, and are not drawn yet."""
 

@@ -91,7 +91,7 @@ def paper_style(project: Path, *, keeps_changes: bool = False) -> Iterator[bool]
 def _is_assigned(value: object, default: object) -> bool:
     """Compare objects, and not values. Restoring saved settings copies a list, but not its items."""
     if isinstance(value, list) and isinstance(default, list):
-        return len(value) != len(default) or any(map(_is_assigned, value, default))
+        return len(value) != len(default) or any(map(_is_assigned, value, default, strict=True))
     return value is not default
 
 

@@ -132,7 +132,9 @@ def evaluated(formula: Formula, operands: Mapping[str, Values], shape: tuple[int
     if not operands:
         return np.full(shape, value())
     columns = np.broadcast_arrays(*operands.values())
-    values = np.fromiter(map(value, *(column.ravel().tolist() for column in columns)), float)
+    values = np.fromiter(
+        map(value, *(column.ravel().tolist() for column in columns), strict=True), float
+    )
     return np.broadcast_to(values.reshape(columns[0].shape), shape)
 
 

@@ -339,7 +339,7 @@ class _Tests:
         return replace(
             effect,
             shape=shape,
-            means=tuple(map(Mean, levels, (profile.values * self._scale).tolist())),
+            means=tuple(map(Mean, levels, (profile.values * self._scale).tolist(), strict=True)),
             jump=jump and (levels[jump[0]], levels[jump[1]]),
             cautions=self._cautions(lines),
         )

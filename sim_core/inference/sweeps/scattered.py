@@ -229,7 +229,7 @@ class _Means:
         share = max(0.0, float(residual.var(ddof=1)) - pooled) / self._variance
         middles = [int(np.median(codes[bins == k])) for k in range(len(sizes))]
         levels = [factor.levels[code] for code in middles]
-        means = tuple(map(Mean, levels, (profile.values * self._scale).tolist()))
+        means = tuple(map(Mean, levels, (profile.values * self._scale).tolist(), strict=True))
         effect = replace(effect, share=share, p=p, means=means, is_plain=is_plain)
         if (p >= self._column.alpha and not is_plain) or share < NEGLIGIBLE:
             is_small = bool(residual.var() < NEGLIGIBLE * self._variance)

@@ -410,7 +410,7 @@ class _Describer:
             where,
             is_average=is_average,
             turn=turn,
-            landmarks=tuple(map(Mean, levels, curve.quoted(places))),
+            landmarks=tuple(map(Mean, levels, curve.quoted(places), strict=True)),
             has_waves=shape == Shape.DIFFERS
             and self._factor.is_number
             and has_waves(curve.judged.values),
@@ -455,7 +455,11 @@ class _Describer:
         is_few = self._factor.is_of_parts and len(curve.levels) <= MAX_QUOTED_PARTS
         if not (is_few and is_complete(self._surface.codes)):
             return ()
-        return tuple(map(Mean, curve.levels, (curve.means.values * self._surface.scale).tolist()))
+        return tuple(
+            map(
+                Mean, curve.levels, (curve.means.values * self._surface.scale).tolist(), strict=True
+            )
+        )
 
     def _has_exception(self, kind: Kind, curve: Curve, n_checked: int) -> bool:
         """Return whether a single line of the grid clearly contradicts a claim.

@@ -13,7 +13,7 @@ import sqlite3
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 from sqlalchemy import Connection, Engine, Executable
 from sqlalchemy.exc import DBAPIError, InterfaceError, OperationalError
@@ -68,7 +68,6 @@ POSTGRES_ERRORS = {
     "XX": LedgerBroken,
 }
 """By the beginning of the SQLSTATE (PostgreSQL's manual, appendix A); the longest that fits."""
-Result = TypeVar("Result")
 
 
 class Database:
@@ -97,7 +96,7 @@ class Database:
             reraise=True,
         )
 
-    def write(self, work: Callable[[Connection], Result]) -> Result:
+    def write[Result](self, work: Callable[[Connection], Result]) -> Result:
         """Return what `work` returns, done in one transaction; it may be called again.
 
         Raises:

@@ -52,7 +52,7 @@ def _noted_times(folder: Path) -> dict[str, int]:
     try:
         files = json.loads((folder / TIMES).read_bytes())["files"]
         return {name: int(was[-1] if isinstance(was, list) else was) for name, was in files.items()}
-    except (FileNotFoundError, ValueError, LookupError, TypeError, AttributeError):
+    except FileNotFoundError, ValueError, LookupError, TypeError, AttributeError:
         return {}  # names and contents still tell
 
 

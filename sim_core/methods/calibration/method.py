@@ -21,7 +21,7 @@ class CalibrationMethod(Method):
     """Follows `calibrate`."""
 
     traits = Traits(is_sample=False, n_trial_runs=N_TRIAL_RUNS)
-    _rounds: Generator[Round, History, None] | None = None
+    _rounds: Generator[Round, History] | None = None
     """The generator holds the sampler, which takes long to bring up to date."""
 
     def identity(self) -> dict[str, Any]:

@@ -38,7 +38,7 @@ NO_RANDOMNESS = (
 )
 
 
-def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, History, None]:
+def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, History]:
     """Yield the rounds after the first run. Each is answered with the history that includes it.
 
     Stored rounds are asked for again. A run that fails a check ends them, since there is no fit then.

@@ -86,7 +86,7 @@ class SearchMethod(Method):
             return Round([*so_far.points, *more], [*so_far.counts, *[least] * len(more)])
         again = fresh_labels(best_trial(trials, search.aim), start_of(config, trials))
         wanted = [least + n_fresh(config) if label in again else least for label in so_far.labels]
-        return Round(so_far.points, list(map(max, wanted, so_far.counts)))
+        return Round(so_far.points, list(map(max, wanted, so_far.counts, strict=True)))
 
     def conclude(self, so_far: History) -> Findings:
         """Name the best trial, and say whether it beats the start on fresh replicates."""

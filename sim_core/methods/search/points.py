@@ -97,7 +97,7 @@ class Search:
         for group, name in named.items():
             expect_known("choice", [name], list(choices[group]), "optimise.start")
         defaults = self.row_of({group: choices[group][name] for group, name in named.items()})
-        row = tuple(map(given.get, keys, defaults))
+        row = tuple(map(given.get, keys, defaults, strict=True))
         if self.space.params(row) is None:
             values = ", ".join(f"{key}={value}" for key, value in zip(keys, row, strict=True))
             raise ConfigurationError(f"{values} lies outside {PLACE}", key="optimise.start")

@@ -63,7 +63,9 @@ def on_points(so_far: History, config: ExperimentConfig, sweep: Sweep | None) ->
         yield f"We varied {joined(map(_with_values, sweep.layout.factors))}, in {len(labels):,} points."
         yield from _on_parts(so_far.experiment.points)
     elif len(labels) > 1:
-        named = joined(map(_scenario, labels, varied), "; " if "," in "".join(labels) else ", ")
+        named = joined(
+            map(_scenario, labels, varied, strict=True), "; " if "," in "".join(labels) else ", "
+        )
         yield f"We compared {len(labels):,} scenarios: {named}."
 
 

@@ -56,7 +56,7 @@ class UntilMethod(Method):
         """Give more replicates to the points that need them."""
         batch = self.config.experiment.replicates
         wanted = counts_so_far(so_far.records, len(so_far.labels), self._until, batch)
-        return Round(so_far.points, list(map(max, wanted, so_far.counts)))
+        return Round(so_far.points, list(map(max, wanted, so_far.counts, strict=True)))
 
     def with_outcomes(self, results: ExperimentResults) -> ExperimentResults:
         """Return the results with the outcomes of the design."""

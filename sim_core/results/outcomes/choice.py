@@ -146,7 +146,7 @@ def with_outcomes(
     ]
     return _with_chosen(
         runs,
-        map(table.with_events, runs, values),
+        map(table.with_events, runs, values, strict=True),
         outcomes=tuple(outcomes),
         added=tuple(name for name in table.names if name not in known),
         notes=tuple(chooser.notes(outcomes)),

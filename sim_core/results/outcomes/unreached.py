@@ -49,7 +49,7 @@ def with_unreached_as_infinite(runs: Sequence[RunRecord], names: Iterable[str]) 
         events: set[str] = set()
         try:
             _, latest = (value_of(run, time, events, name) for time in (0, math.inf))
-        except (Undefined, FormulaError):
+        except Undefined, FormulaError:
             return False
         return latest == math.inf and len(events) == 1
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.model_process.reading.units import (
     common_factors,
@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
-Numbers = TypeVar("Numbers", float, "NDArray[np.float64]")
 Scales = Mapping[str, Fraction | None]
 """The factor for a run's stored numbers, by metric. None if they cannot be compared."""
 UNITS = "units"
@@ -117,7 +116,9 @@ def _are_remarks(words: Iterable[str], declared: str) -> bool:
     return bool(declared) and not any(is_known(word) or factors([word], declared) for word in words)
 
 
-def converted(numbers: Numbers, factor: Fraction | None) -> Numbers:
+def converted[Numbers: (float, NDArray[np.float64])](
+    numbers: Numbers, factor: Fraction | None
+) -> Numbers:
     """Return stored numbers in the common unit, or NaN if there is none."""
     if factor is None:
         return numbers * float("nan")

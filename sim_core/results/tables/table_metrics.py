@@ -376,7 +376,7 @@ def _over_steps(metric: TableMetric, history: RunTables, part: Part, last: Part)
     steps = steps[steps > 0] if n_steps else steps
     starts = row_steps.searchsorted(steps)
     ends = row_steps.searchsorted(steps, "right")
-    states = list(map(rows.slice, starts, ends - starts))
+    states = list(map(rows.slice, starts, ends - starts, strict=True))
     if last.file != part.file:
         states.append(metric.table.read(last, columns))
     series = [

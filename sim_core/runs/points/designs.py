@@ -50,7 +50,9 @@ def make_design(design: SampledDesign, seed: int) -> Design:
     factors = [
         bounded(factor) if design.kind == "morris" else factor for factor in design.factors.values()
     ]
-    for index, row in enumerate(zip(*map(values_at, factors, unit.T.tolist()), strict=True)):
+    for index, row in enumerate(
+        zip(*map(values_at, factors, unit.T.tolist(), strict=True), strict=True)
+    ):
         row_of[index] = row_indices.setdefault(json.dumps(row), len(rows))
         if row_of[index] == len(rows):
             rows.append(row)

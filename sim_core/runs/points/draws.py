@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 from pydantic import JsonValue
@@ -28,7 +28,6 @@ DRAWN = "uncertainty"
 """The key of a run's draw in its stored settings. It is the last key."""
 CHECKED_KEYS = frozenset(f"{INTERVENTION}.{key}" for key in (CHANGE_STEP, APPLY))
 """Keys that are validated, although the rest of their section accepts any values."""
-Settings = TypeVar("Settings", bound=ModelSettings)
 
 
 def draws_of(settings: UncertaintyConfig, seed: int, n_replicates: int) -> Sequence[Drawn]:
@@ -69,7 +68,7 @@ def _row_order(n_rows: int, n_draws: int, seed: int) -> list[int]:
     return list(np.concatenate(rounds)[:n_draws].tolist())
 
 
-def with_draw(settings: Settings, drawn: Drawn) -> Settings:
+def with_draw[Settings: ModelSettings](settings: Settings, drawn: Drawn) -> Settings:
     """Return settings with the values of a draw. Keys that the settings lack are ignored.
 
     Raises:

@@ -230,7 +230,7 @@ def _as_number(value: Any) -> float:
     """Return a value as a number, or NaN if it does not represent one."""
     try:
         return math.nan if isinstance(value, bool) else float(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return math.nan
 
 

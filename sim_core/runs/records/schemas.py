@@ -26,7 +26,7 @@ def _common_type(types: Sequence[pa.DataType]) -> pa.DataType:
     try:
         schemas = [pa.schema({"": kind}) for kind in types]
         return pa.unify_schemas(schemas, promote_options="permissive").field(0).type
-    except (pa.ArrowTypeError, pa.ArrowInvalid):
+    except pa.ArrowTypeError, pa.ArrowInvalid:
         return pa.string()
 
 

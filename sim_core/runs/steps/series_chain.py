@@ -108,7 +108,8 @@ def _records(spans: Sequence[Span], first: int, last: int) -> Iterator[tuple[int
         for start, name, values in active:
             range_values = values[begin - start : end - start]
             fields += range(begin, end), repeat(hashed_name(name)), range_values
-        steps = map(_packer(len(active)).pack, *fields) if fields else repeat(b"", end - begin)
+        pack = _packer(len(active)).pack
+        steps = map(pack, *fields, strict=False) if fields else repeat(b"", end - begin)
         yield len(active), steps
 
 

@@ -10,9 +10,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container, Mapping
-from typing import TypeVar
 
-Value = TypeVar("Value")
 RESOURCES = ("steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds")
 """Resource usage, recorded for every run."""
 COST = "cost"
@@ -48,7 +46,7 @@ def own_name(stored: str) -> str:
     return shorter if stored_name(shorter) == stored else stored
 
 
-def under_own_names(stored: Mapping[str, Value], taken: Container[str]) -> dict[str, Value]:
+def under_own_names[Value](stored: Mapping[str, Value], taken: Container[str]) -> dict[str, Value]:
     """Return metrics under their stored names and their own, except for names that are `taken`.
 
     >>> under_own_names({"metrics.cost": 1, "metrics.state": 2, "label": 3}, COLUMNS)

@@ -149,7 +149,7 @@ def _of_this_host(parent: Path | None) -> list[Path]:
     parent = parent or Path(tempfile.gettempdir())
     try:
         folders = [path for path in parent.iterdir() if NAME.fullmatch(path.name)]
-    except (FileNotFoundError, PermissionError):  # on some machines, users cannot list /tmp
+    except FileNotFoundError, PermissionError:  # on some machines, users cannot list /tmp
         return []
     return [folder for folder in folders if not is_of_another_host(folder)]
 
@@ -160,7 +160,7 @@ def _new_locked(parent: Path, prefix: str) -> tuple[Path, int | None]:
         folder = Path(tempfile.mkdtemp(prefix=prefix, dir=parent))
         try:
             lock = _lock(folder)
-        except (BlockingIOError, FileNotFoundError):
+        except BlockingIOError, FileNotFoundError:
             remove(folder)
             continue
         except OSError:

@@ -102,7 +102,7 @@ def _is_left_behind(file: Path, stored: _Stored) -> bool:
     before = Path(stored.path)
     try:
         return not before.samefile(file) and stored.identity.id.encode() in before.read_bytes()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     except OSError:  # it may well be there
         return True
@@ -111,7 +111,7 @@ def _is_left_behind(file: Path, stored: _Stored) -> bool:
 def _user() -> str:
     try:
         return getpass.getuser()
-    except (KeyError, OSError):  # users of containers often have no name
+    except KeyError, OSError:  # users of containers often have no name
         return user_id()
 
 

@@ -24,7 +24,7 @@ def _python_file(name: str, content: bytes) -> Document:
         encoding, _ = tokenize.detect_encoding(io.BytesIO(content).readline)
         source = content.decode(encoding)
         return PythonSource(name, source, find_constants(source, name), encoding)
-    except (SyntaxError, UnicodeDecodeError):
+    except SyntaxError, UnicodeDecodeError:
         raise ConfigurationError(f"{name} has an unknown encoding. Save it as UTF-8") from None
     except Unusable as error:
         raise ConfigurationError(str(error)) from None

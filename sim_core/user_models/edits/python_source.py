@@ -82,7 +82,7 @@ class PythonSource(Document):
             text = _python(value)
             try:
                 is_right = is_same(ast.literal_eval(text), value)
-            except (ValueError, SyntaxError):
+            except ValueError, SyntaxError:
                 is_right = False
             if not is_right:
                 raise self._refusal(path, "Python has no literal for this value. Use another")

@@ -132,7 +132,7 @@ def _writer_of(writers_mark: Path) -> tuple[psutil.Process, bool] | None:
     try:
         content = writers_mark.read_bytes()
         return psutil.Process(int(content.removesuffix(UNSEEN))), content.endswith(UNSEEN)
-    except (FileNotFoundError, ValueError, psutil.Error):
+    except FileNotFoundError, ValueError, psutil.Error:
         return None
 
 

@@ -89,11 +89,11 @@ class Frames:
         try:
             is_notebook = self._notebook and file.endswith(".ipynb")
             text = self._notebook if is_notebook else decode_source(Path(file).read_bytes())
-        except (OSError, SyntaxError, ValueError):  # code without a file, such as `<frozen abc>`
+        except OSError, SyntaxError, ValueError:  # code without a file, such as `<frozen abc>`
             return Source([], [])
         try:
             scopes = list(_scopes(ast.parse(text), ""))
-        except (SyntaxError, ValueError):  # of a newer Python: functions keep their bare names
+        except SyntaxError, ValueError:  # of a newer Python: functions keep their bare names
             scopes = []
         return Source(text.split("\n"), scopes)
 

@@ -40,7 +40,7 @@ def _named_by_studies(start: Path) -> set[Path]:
         try:
             stream = open_yaml(study)
             content = yaml.safe_load(stream) if SECTION in stream.getvalue() else None
-        except (OSError, ValueError, yaml.YAMLError):  # a command that uses this study says so
+        except OSError, ValueError, yaml.YAMLError:  # a command that uses this study says so
             continue
         figures = content.get(SECTION) if isinstance(content, dict) else None
         if isinstance(figures, dict):

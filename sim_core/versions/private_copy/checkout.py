@@ -519,6 +519,6 @@ def _neighbours(folder: Path, most: int | None = MAX_NEIGHBOURS) -> list[str]:
     try:
         with os.scandir(folder) as entries:
             names = [entry.name for entry in islice(entries, most) if entry.name != BYTECODE]
-    except (FileNotFoundError, PermissionError):  # another machine, or a folder such as /home
+    except FileNotFoundError, PermissionError:  # another machine, or a folder such as /home
         return []
     return [name for name in names if not os.path.splitdrive(name)[0]]  # a share may have `C:`

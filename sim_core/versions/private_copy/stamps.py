@@ -37,7 +37,7 @@ def stamp_of(path: str | Path) -> Stamp | None:
     """Return the stamp of an entry, or None if there is none."""
     try:
         found = os.lstat(path)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     return Stamp(*stamped(found))
 

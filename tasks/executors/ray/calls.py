@@ -10,7 +10,7 @@ from __future__ import annotations
 import pickle  # noqa: TID251 - only between our own processes, as Ray does itself
 from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 from quorumlab.sim_core.errors import Interrupted, ServiceLost, ServiceUnavailable, WorkerDied
 from quorumlab.sim_core.text.messages import shortened, without_logins
@@ -18,7 +18,6 @@ from quorumlab.sim_core.text.messages import shortened, without_logins
 POLL_SECONDS = 1.0
 SEGMENTS_AHEAD = 4
 """The number of objects that a worker may yield ahead of the driver before it blocks."""
-Result = TypeVar("Result")
 Options = Mapping[str, Any]
 """The options of a Ray task."""
 
@@ -68,7 +67,7 @@ class RayCalls:
             "ray_object_store_megabytes_in_use": used.get("object_store_memory", 0.0) / 1e6,
         }
 
-    def call(self, function: Callable[[], Result]) -> Result:
+    def call[Result](self, function: Callable[[], Result]) -> Result:
         """Call a function that uses Ray, and return its result.
 
         Such a function must run in the process that is connected to Ray. In any other process, the
@@ -77,13 +76,13 @@ class RayCalls:
         with self._translating_errors():
             return function()
 
-    def within(
+    def within[Result](
         self, manager: Callable[[], AbstractContextManager[Result]]
     ) -> AbstractContextManager[Result]:
         """Call `manager` to create a context manager that may use Ray, and return the result."""
         return manager()
 
-    def stream(self, work: bytes, options: Options) -> Generator[bytes, None, None]:
+    def stream(self, work: bytes, options: Options) -> Generator[bytes]:
         """Run `simulate_runs` as a task, and yield its items.
 
         After each second in which no item has arrived, yield `b""`.

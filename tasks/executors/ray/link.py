@@ -143,7 +143,7 @@ class RayLink:
         with self._calling("within", manager) as call:
             yield _receive_reply(call)
 
-    def stream(self, work: bytes, options: Options) -> Generator[bytes, None, None]:
+    def stream(self, work: bytes, options: Options) -> Generator[bytes]:
         """Run a task, and yield its items. See `RayCalls.stream`."""
         with self._calling("stream", work, options) as call:
             del work  # the checkpoints in it may be large

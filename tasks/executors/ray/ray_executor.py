@@ -286,7 +286,7 @@ class RayExecutor(WatchedExecutor):
 
     def _answers(
         self, work: Callable[[], Iterator[Any]], options: dict[str, Any]
-    ) -> Generator[Any, None, None]:
+    ) -> Generator[Any]:
         """Run `work` as a Ray task, and yield its items.
 
         Until the task starts, keep checking that some node is large enough for it.

@@ -72,7 +72,7 @@ class SharedExecutor(RayExecutor):
 
     def _answers(
         self, work: Callable[[], Iterator[Any]], options: dict[str, Any]
-    ) -> Generator[Any, None, None]:
+    ) -> Generator[Any]:
         """Run a task within this command's CPU limit.
 
         If a run requests more resources than are available, it is tried with all that are

@@ -74,7 +74,7 @@ def find_shared_ray(workspace: Path) -> SharedRay | None:
         if record["for"] != _location_id(file.parent) or is_old:
             return None
         return SharedRay(file.parent, record["address"], record["trouble"])
-    except (FileNotFoundError, NotADirectoryError, PermissionError):
+    except FileNotFoundError, NotADirectoryError, PermissionError:
         return None
     except (OSError, ValueError, LookupError, TypeError) as error:
         raise UserError(f"{file} cannot be read: {error}. Run quorumlab down, then up") from error

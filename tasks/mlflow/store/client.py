@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
@@ -55,7 +55,6 @@ CAUSES = {
 WITHOUT_SERVER = ("", "file", "sqlite", "postgresql", "mysql", "mssql")
 """URI schemes of the stores that let the client choose where artifacts are saved."""
 LOGGERS = ("alembic", "mlflow", "mlflow.store.db.utils", "urllib3.connectionpool")
-Result = TypeVar("Result")
 SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
     "MLFLOW_SUPPRESS_PRINTING_URL_TO_STDOUT": "true",  # MLflow would print two lines for each run
@@ -91,7 +90,7 @@ def user_name() -> str:
     """Return the value of the tag `mlflow.user`, as `mlflow.start_run` chooses it."""
     try:
         return os.environ.get("MLFLOW_TRACKING_USERNAME") or getpass.getuser()
-    except (KeyError, OSError):  # a container may run as a user without a name
+    except KeyError, OSError:  # a container may run as a user without a name
         return "unknown"
 
 
@@ -201,7 +200,7 @@ def unless_forbidden() -> Iterator[None]:
             raise
 
 
-def patiently(work: Callable[[], Result], note: Callable[[str], None]) -> Result:
+def patiently[Result](work: Callable[[], Result], note: Callable[[str], None]) -> Result:
     """Call `work`, and if the server rate-limits it, call it again with more retries.
 
     Args:

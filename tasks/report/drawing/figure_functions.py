@@ -154,7 +154,7 @@ class FunctionProcess:
             del waiting[name]
             try:
                 drawn: Drawn = self._child.connection.recv()
-            except (EOFError, OSError):
+            except EOFError, OSError:
                 drawn = Drawn(warnings=[f"its {self._child.cause_of_death()}"])
                 self.close()
                 self._send(request._replace(functions=waiting))

@@ -104,7 +104,7 @@ def inputs_of(config: ExperimentConfig, folder: Path | None = None) -> list[str]
 def _record_in(folder: Path) -> dict[str, dict[str, str]]:
     try:
         return dict(json.loads((folder / RECORD).read_bytes()))
-    except (FileNotFoundError, ValueError, TypeError):  # no figure has been drawn, or it is edited
+    except FileNotFoundError, ValueError, TypeError:  # no figure has been drawn, or it is edited
         return {}
 
 

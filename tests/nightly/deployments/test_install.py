@@ -2,7 +2,6 @@
 
 import re
 import shutil
-import sys
 
 import pytest
 
@@ -11,7 +10,7 @@ from tests.support.commands.shell import copy_checkout
 
 __all__ = ["wheel"]
 pytestmark = [pytest.mark.timeout(3_600), pytest.mark.usefixtures("package_index")]
-OWN = {"numpy": "2.2.6", "pandas": "2.3.3", "mesa": "3.3.1", "scipy": "1.15.3", "numba": "0.61.2"}
+OWN = {"numpy": "2.3.5", "pandas": "2.3.3", "mesa": "3.3.1", "scipy": "1.16.3", "numba": "0.63.1"}
 ACTIVATE = "source ../own/bin/activate; unset PYTHONPATH"
 MODEL = """
 import mesa
@@ -37,8 +36,6 @@ class Bank(mesa.Model):
 
 @pytest.fixture(scope="module")
 def shell(tmp_path_factory):
-    if sys.version_info >= (3, 14):
-        pytest.skip("NumPy 2.2 has no build for this Python")
     folder = tmp_path_factory.mktemp("user")
     made = copy_checkout(folder / "clone")
     made.run(f"""

@@ -37,11 +37,11 @@ class Experiment:
     study: Study
     reading: Reading | None
     """None if its command was killed."""
-    before_kill: "Experiment | None" = None
+    before_kill: Experiment | None = None
     failed_extension: Study | None = None
     """What was last asked for, if that has failed and left the result of `study`."""
 
-    last_finished: "Experiment | None" = None
+    last_finished: Experiment | None = None
     """What it was before it failed. A later extension that fails may fall back to that."""
 
     @property

@@ -154,7 +154,7 @@ class _Curves:
         ]
         if self.description.kind == "runs" and not curves[0].is_theory:
             groups = grouped(self.layout.cells, facet + colour).values()
-            return list(map(self._with_runs, curves, groups))
+            return list(map(self._with_runs, curves, groups, strict=True))
         if not (curves[0].is_theory and colour):
             return curves
         return _drawn_once(curves, names_colour=any(name in entry for name in colour))

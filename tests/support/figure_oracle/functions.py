@@ -79,7 +79,7 @@ def judge_function(seed, folder):
         mean(_alive(module["Herd"](level, each), steps) for each in seeds) / unit
         for level in hunters
     ]
-    is_right = len(bars) == len(wanted) and all(map(math.isclose, bars, wanted))
+    is_right = len(bars) == len(wanted) and all(map(math.isclose, bars, wanted, strict=True))
     return [] if is_right else [Mismatch("function: wrong bars", f"{bars} in place of {wanted}")]
 
 

@@ -60,5 +60,5 @@ def _unpacked(content):
         return content
     try:
         return b"gzip of " + gzip.decompress(content)
-    except (EOFError, OSError, zlib.error):
+    except EOFError, OSError, zlib.error:
         return b"truncated gzip"

@@ -128,7 +128,7 @@ class Service:
                 runs = {"prefect.engine", "prefect.flow_engine", "execute"} & {*process.cmdline()}
                 if runs and process.environ().get("PREFECT_HOME") == home:
                     found.append(process)
-            except (psutil.NoSuchProcess, psutil.AccessDenied):
+            except psutil.NoSuchProcess, psutil.AccessDenied:
                 continue
         return found
 

@@ -88,7 +88,7 @@ def _lost_in_search(client: MlflowClient, search: dict[str, Any]) -> Iterator[st
     runs = client.search_runs([experiment.experiment_id], wanted.pop("filter"), among)
     runs = sorted(runs, key=lambda run: run.info.run_name)
     names, patterns = [run.info.run_name for run in runs], wanted.pop("runs")
-    if len(names) != len(patterns) or not all(map(fnmatchcase, names, patterns)):
+    if len(names) != len(patterns) or not all(map(fnmatchcase, names, patterns, strict=True)):
         yield f"the runs are {names}, not {patterns}"
     if parents := wanted.pop("parents", None):
         found = [client.get_parent_run(run.info.run_id) for run in runs]

@@ -8,7 +8,6 @@ from dataclasses import replace
 from functools import partial
 from itertools import count
 from pathlib import Path
-from typing import TypeAlias
 
 from quorumlab.sim_core.answers.of_study import figures_of, source_of, unused_titles, within
 from quorumlab.sim_core.errors import UserError
@@ -39,7 +38,7 @@ from quorumlab.tasks.report.page import figure_page
 SUFFIXES = (".png", ".svg", ".pdf", ".html", ".csv")
 
 
-Plotted: TypeAlias = "list[FigureTable] | Chart"
+type Plotted = list[FigureTable] | Chart
 """The tables of a description, or one of the default charts."""
 
 

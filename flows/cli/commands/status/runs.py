@@ -148,10 +148,10 @@ def _list_runs(
         return
     widths = list(map(len, heads))
     for row in rows:
-        widths = list(map(max, widths, map(len, cells(row))))
+        widths = list(map(max, widths, map(len, cells(row)), strict=True))
     console.print()
     for part in parts_of(chain([heads], map(cells, rows))):
-        lines = ("  ".join(map(str.ljust, line, widths)).rstrip() for line in part)
+        lines = ("  ".join(map(str.ljust, line, widths, strict=True)).rstrip() for line in part)
         console.file.writelines(f" {line}\n" for line in lines)
     console.print()
 

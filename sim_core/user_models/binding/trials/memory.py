@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from quorumlab.sim_core.user_models.settings.binding import FirstLook
-
-Found = TypeVar("Found")
 
 
 @dataclass
@@ -19,7 +17,7 @@ class Trials:
     """For each code hash and name of a program, the trials of the model in their order."""
     _others: dict[Hashable, Any] = field(default_factory=dict)
 
-    def once(self, key: Hashable, find: Callable[[], Found]) -> Found:
+    def once[Found](self, key: Hashable, find: Callable[[], Found]) -> Found:
         """Return what `find` returned the first time that this key was asked for."""
         if key not in self._others:
             self._others[key] = find()

@@ -15,7 +15,7 @@ class Element:
     text: str
     x: float
     y: float
-    parent: "Element | None"
+    parent: Element | None
     children: list = field(default_factory=list)
 
     def has(self, name):

@@ -44,7 +44,7 @@ def test_random_overrides_give_what_hydra_gives():
     def outcome(compose):
         try:
             return compose()
-        except (HydraException, ValueError):
+        except HydraException, ValueError:
             return "refused"
 
     rng = random.Random(1)

@@ -39,8 +39,8 @@ def test_value_becomes_a_member_where_the_model_holds_one(present, given, expect
 
 def test_empty_attribute_follows_its_annotation():
     class Town:
-        rule: "Rule | None" = None
-        unknown: "OnlyForTypeCheckers" = None  # noqa: F821
+        rule: Rule | None = None
+        unknown: OnlyForTypeCheckers = None  # noqa: F821
 
         def __init__(self, levels: Optional[list[Level]] = None):  # noqa: UP045
             self.levels = levels or []

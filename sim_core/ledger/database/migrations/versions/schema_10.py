@@ -78,7 +78,7 @@ def upgrade(op: Operations) -> None:
     for name, state, *texts in connection.execute(sa.text(EXPERIMENTS)).all():
         try:
             judgements = list(_judgements(state, *(json.loads(text or "null") for text in texts)))
-        except (ValueError, TypeError, LookupError, AttributeError):
+        except ValueError, TypeError, LookupError, AttributeError:
             judgements = [(KEEP_QUARANTINE, {})]  # the damaged row is reported when it is read
         for statement, values in judgements:
             connection.execute(sa.text(statement), {"name": name, **values})

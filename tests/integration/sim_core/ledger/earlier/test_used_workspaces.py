@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from itertools import product
 from pathlib import Path
 
@@ -246,10 +245,7 @@ def test_archive_is_reproduced_and_has_the_results_of_its_workspace(
         "reproduce", str(ARCHIVES / f"{release}-study.zip"), str(folder), "--yes", columns=400
     )
     assert done.code == 0, done
-    if sys.version_info < (3, 12):
-        assert f"identical: all {N_REPEATED[release]} repeated runs" in done.out
-    else:  # the archives are from Python 3.11, and later versions round in another way in `sum`
-        assert re.search(rf"(identical|rounding): (all|\d+ of) {N_REPEATED[release]} rep", done.out)
+    assert re.search(rf"(identical|rounding): (all|\d+ of) {N_REPEATED[release]} rep", done.out)
     monkeypatch.chdir(folder)
     without_paths = json.loads(json.dumps(used.expected["last"]).replace(f"{ORIGIN}/", ""))
     for name in without_paths.keys() & ARCHIVED:

@@ -2,7 +2,6 @@
 
 import itertools
 import runpy
-import sys
 from decimal import Decimal
 from fractions import Fraction
 
@@ -118,11 +117,8 @@ def test_other_iterator_goes_on_or_is_refused_by_name(notebook, source):  # noqa
     model = notebook(
         IMPORTS, f"c = [{source}]; next(c[0]), next(c[0])", "def f(): return list(islice(c[0], 4))"
     )
-    if sys.version_info < (3, 14):
-        assert result_of_file(model) == model()
-    else:
-        with pytest.raises(UserError, match=r"c, which f reads.* an itertools\..*inside the model"):
-            model_file("f", model, {})
+    with pytest.raises(UserError, match=r"c, which f reads.* an itertools\..*inside the model"):
+        model_file("f", model, {})
 
 
 def test_value_of_a_module_that_cannot_be_copied_is_refused_by_name():
