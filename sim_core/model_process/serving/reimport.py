@@ -32,7 +32,7 @@ from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from .. import opened
+from .. import checkpoints, opened
 from ..calling.loading import forget
 from ..ending import files_being_written, flush_files, freeze_objects
 from ..hooks import before_call, when_imported
@@ -118,9 +118,9 @@ class Reimport:
             return
         frames = (frame for frame, _ in traceback.walk_stack(sys._getframe().f_back))  # noqa: SLF001
         files = [frame.f_code.co_filename for frame in frames if not _only_imports(frame)]
-        if not any(map(is_own_file, files)):
+        if not any(map(_imports_for_model, files)):
             return
-        is_direct = is_own_file(files[0]) and name not in PARTS_OF_NUMPY
+        is_direct = _imports_for_model(files[0]) and name not in PARTS_OF_NUMPY
         if self._has_other_surroundings() or (is_direct and self._may_set_variables):
             self._sought_elsewhere.add(name)
 
@@ -199,6 +199,11 @@ def _is_compiled(module: str) -> bool:
 
 def _home_of(finder: object) -> str:
     return finder.__module__ if isinstance(finder, type) else type(finder).__module__
+
+
+def _imports_for_model(file: str) -> bool:
+    """Restoring a checkpoint imports what the model's steps had imported."""
+    return is_own_file(file) or file.startswith(checkpoints.__path__[0])
 
 
 def _only_imports(frame: Any) -> bool:

@@ -67,6 +67,11 @@ def test_extended_run_has_lost_no_state_of_a_library(habit, isolation, tmp_path)
     assert wrong == []
 
 
+def test_import_for_a_checkpoint_does_not_reach_a_later_run(tmp_path):
+    case = Case("a variable at its import", "extended", (2, 3, 1), (12,))
+    assert wrong_runs(case, tmp_path)[0] == []
+
+
 @pytest.mark.nightly_except("fork")
 @pytest.mark.parametrize("isolation", ["fork", "reimport"])
 def test_model_that_only_uses_its_libraries_keeps_its_checkpoint(isolation, tmp_path, monkeypatch):
