@@ -50,7 +50,7 @@ from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.tasks.execution.orchestrator import Orchestrator, P, Result
+from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.scheduling.batches import Batch
 from quorumlab.tasks.execution.simulating.batch_context import BatchContext
 from quorumlab.tasks.monitoring.logs import Log

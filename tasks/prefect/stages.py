@@ -17,7 +17,6 @@ from prefect.states import Failed
 
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.tasks.execution.orchestrator import P, Result
 from quorumlab.tasks.execution.progress.failures import BatchHasFailures
 from quorumlab.tasks.execution.scheduling.batches import Batch
 from quorumlab.tasks.execution.simulating.batch_context import BatchContext
@@ -39,7 +38,7 @@ STOP_LINE = re.compile(
 )
 
 
-def _stage(name: str, function: Callable[P, Result]) -> Task[P, Result]:
+def _stage[**P, Result](name: str, function: Callable[P, Result]) -> Task[P, Result]:
     """Return a task without a cache, because the ledger determines which work is already done."""
     return Task(
         function, name=name, task_run_name=name, cache_policy=NO_CACHE, persist_result=False

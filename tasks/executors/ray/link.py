@@ -35,7 +35,7 @@ from quorumlab.sim_core.errors import ServiceLost
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
-from quorumlab.tasks.executors.ray.calls import Options, Result
+from quorumlab.tasks.executors.ray.calls import Options
 from quorumlab.tasks.executors.ray.link_process import CALLS, LEAVE_SECONDS, OFFER
 from quorumlab.tasks.executors.ray.quiet_ray import folder_for_sockets
 from quorumlab.tasks.processes.child_process import ChildProcess
@@ -128,14 +128,14 @@ class RayLink:
         with self._calling("demand", n_tasks, options) as call:
             _receive_reply(call)
 
-    def call(self, function: Callable[[], Result]) -> Result:
+    def call[Result](self, function: Callable[[], Result]) -> Result:
         """In the child process, call a function that uses Ray. Return the function's result."""
         with self._calling("call", function) as call:
             result: Result = _receive_reply(call)
             return result
 
     @contextmanager
-    def within(self, manager: Callable[[], AbstractContextManager[Result]]) -> Iterator[Result]:
+    def within[Result](self, manager: Callable[[], AbstractContextManager[Result]]) -> Iterator[Result]:
         """In the child process, enter a context manager that uses Ray. Yield the manager's value.
 
         The child stays in the context for the duration of the block.

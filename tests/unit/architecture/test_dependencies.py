@@ -34,7 +34,6 @@ NOT_IMPORTED = {
     "py-spy": "`profile` runs it",
     "python-socks": "Prefect's websockets load it behind a SOCKS proxy",
     "seaborn": "users' figure functions import it",
-    "whenever": "Prefect's scheduler needs a newer version than Prefect declares",
 }
 PRIVATE_USE = {
     "great-expectations": "`ExpectationConfiguration`, and the identifiers of its stores in tasks/validation",
