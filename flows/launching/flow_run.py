@@ -88,7 +88,9 @@ class PrefectOrchestrator(Orchestrator):
         """A logger that writes to both the flow or task run's log and the workspace's log."""
         return BothLogs(get_run_logger())
 
-    def run(self, stage: Callable[P, Result], *arguments: P.args, **options: P.kwargs) -> Result:
+    def run[**P, Result](
+        self, stage: Callable[P, Result], *arguments: P.args, **options: P.kwargs
+    ) -> Result:
         """Run a stage as a Prefect task.
 
         The arguments are marked as opaque. Prefect still links each value to the task that produced

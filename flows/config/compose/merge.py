@@ -17,6 +17,7 @@ order of the overrides could matter, as when a key is set twice, Hydra gets them
 
 from __future__ import annotations
 
+import argparse
 import os
 import re
 import sys
@@ -386,6 +387,8 @@ def hand_to_hydra(arguments: Sequence[str], config_name: str) -> None:
     def show(config: object) -> None:
         del config
 
+    # Python 3.14 checks help strings in advance, and refuses one of Hydra 1.3.
+    argparse.ArgumentParser._check_help = lambda *_: None  # type: ignore[attr-defined]  # noqa: SLF001
     os.environ["HYDRA_FULL_ERROR"] = "1"  # raise errors instead of printing them
     with project_files(), explained(overrides), explained_copying():
         show()

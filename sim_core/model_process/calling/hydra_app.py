@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import functools
 import inspect
 import json
@@ -104,5 +105,7 @@ def _launch(main: Any, task: Callable[[Any], Any], overrides: list[str]) -> Any:
     hydra = sys.modules["hydra"]
     sys.argv[1:] = [*overrides, "hydra.mode=RUN"]
     os.environ["HYDRA_FULL_ERROR"] = "1"
+    # Python 3.14 checks help strings in advance, and refuses one of Hydra 1.3.
+    argparse.ArgumentParser._check_help = lambda *_: None  # type: ignore[attr-defined]  # noqa: SLF001
     hydra.main(**place, version_base=str(hydra.version.getbase()))(keeping_result)()
     return returned[0]

@@ -135,7 +135,9 @@ class RayLink:
             return result
 
     @contextmanager
-    def within[Result](self, manager: Callable[[], AbstractContextManager[Result]]) -> Iterator[Result]:
+    def within[Result](
+        self, manager: Callable[[], AbstractContextManager[Result]]
+    ) -> Iterator[Result]:
         """In the child process, enter a context manager that uses Ray. Yield the manager's value.
 
         The child stays in the context for the duration of the block.

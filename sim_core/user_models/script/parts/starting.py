@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import atexit
 import contextlib
 import copy
@@ -105,6 +106,8 @@ def run_hydra(app: Any, overrides: list[str]) -> Any:
     }
     sys.argv[1:] = [*overrides, "hydra.mode=RUN"]
     task = functools.wraps(function)(lambda config: returned.append(function(config)))
+    # Python 3.14 checks help strings in advance, and refuses one of Hydra 1.3.
+    setattr(argparse.ArgumentParser, "_check_help", lambda *_: None)  # noqa: B010
     hydra.main(**place, version_base=str(hydra.version.getbase()))(task)()
     return returned[0]
 

@@ -116,8 +116,6 @@ def project(tmp_path_factory):
     ],
 )
 def test_model_gives_what_a_direct_call_gives(project, command, expected):
-    if command.startswith("app/") and sys.version_info >= (3, 14):
-        pytest.skip("`@hydra.main` of Hydra 1.3 fails in Python 3.14, also without quorumlab")
     expected = expected if isinstance(expected, dict) else {"result": expected}
     found = project.run(*command.split(), is_checked=True)
     assert found.metrics == expected
