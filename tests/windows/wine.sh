@@ -11,7 +11,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 mkdir -p "$1"
 top=$(realpath "$1")
-version=3.11 # later Pythons call functions that Wine 8 lacks
+version=$(cat .python-version)
 
 if [ ! -x /usr/lib/wine/wine64 ] || ! command -v ip >/dev/null || ! command -v x86_64-w64-mingw32-ld >/dev/null; then
     apt-get -o DPkg::Lock::Timeout=600 update -qq
@@ -53,8 +53,8 @@ END
 chmod +x "$top/run" "$top"/bin/*
 
 python=$top/wine/drive_c/python
-if [ ! -e "$top/ready" ]; then
-    rm -rf "$top/wine"
+if ! cmp --silent .python-version "$top/ready"; then
+    rm -rf "$top/wine" "$top/tools" "$top/installed.lock"
     "$top/run" /usr/lib/wine/wine64 wineboot --init >"$top/wineboot.log" 2>&1
     "$top/run" /usr/lib/wine/wine64 winecfg -v win10 >>"$top/wineboot.log" 2>&1
     micromamba create --yes --quiet --prefix "$python" --platform win-64 \
@@ -67,7 +67,11 @@ if [ ! -e "$top/ready" ]; then
     x86_64-w64-mingw32-as -o "$top/empty.o" /dev/null
     x86_64-w64-mingw32-ld --shared --entry 0 "$top/empty.o" "$top/random.def" \
         -o "$top/wine/drive_c/windows/system32/bcryptprimitives.dll"
-    touch "$top/ready"
+
+    # Python calls two more functions that Wine 8 lacks, and has its own way to do without each.
+    rm "$python/DLLs/_wmi.pyd" # `platform` asks it for the version of Windows
+    printf 'import _winapi\n\ndel _winapi.CopyFile2  # for shutil.copy2\n' >"$python/Lib/sitecustomize.py"
+    cp .python-version "$top/ready"
 fi
 
 install() {
