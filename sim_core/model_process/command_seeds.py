@@ -1,7 +1,7 @@
-"""See and vary the fixed seeds in the Pythons that a command starts, as in `python sim.py {beds}`.
+"""See and vary the fixed seeds in the Pythons that a run starts: `python sim.py {beds}`, or a pool's workers.
 
-`commands.Command` puts the run's seeds into a variable. With it, `startup/sitecustomize.py` calls
-`watch_from_startup` in each Python of the command, and their notes come back through the journal (`opened`).
+`commands.Command` or `seeds.Seeds` puts the run's seeds into a variable. With it, `startup/sitecustomize.py`
+calls `watch_from_startup` in each of these Pythons, and their notes come back through the journal (`opened`).
 
 The plain script of a run gets a copy of `watch_started_python` (`user_models/script`).
 """

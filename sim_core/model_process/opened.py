@@ -99,6 +99,7 @@ def begin() -> None:
         os.truncate(_watch.journal, 0)
     _watch.pid = os.getpid()
     _watch.position = 0
+    _seeds.clear()
 
 
 def move(moved: Callable[[str], str]) -> None:
@@ -171,7 +172,7 @@ def own_variables() -> dict[str, str]:
 
 
 def sent_seeds() -> set[str]:
-    """Return the notes on seeds that the Pythons of a command have sent."""
+    """Return the notes on seeds of the Pythons that the run has started."""
     _watch.catch_up()
     return _seeds
 

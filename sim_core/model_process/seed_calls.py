@@ -15,7 +15,7 @@ quorumlab compares these notes between replicates (`user_models/parameters/share
 A call counts if the model's own code makes it. A library's call counts if it seeds a global generator, or
 if the library has got that seed from the model's line, as in `nx.gnp_random_graph(9, 0.5, seed=42)`. What a
 library does while it is imported never counts. Compiled code is not seen, and of other
-processes only forks and the Pythons of a command (`command_seeds.py`).
+processes only forks and the Pythons that the run starts (`command_seeds.py`).
 
 The plain script of a run gets a copy of this code (`user_models/script`), so it imports nothing of its package.
 """

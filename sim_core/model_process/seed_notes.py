@@ -10,7 +10,8 @@ Otherwise it has no effect, since the global generators are seeded again after t
 A call in a function of Numba cannot be seen. The site `NUMBA` has the last states of its generators instead,
 which are the same in all replicates if a fixed seed has decided them.
 
-A process that the run forks, such as a worker of `multiprocessing.Pool`, sends its notes through a pipe.
+A process that the run forks sends its notes through a pipe. A new Python, such as a worker of
+`multiprocessing.Pool` from Python 3.14 on, sends them through the journal (`command_seeds`).
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ import json
 import os
 import sys
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
@@ -43,6 +44,8 @@ class SeedNotes:
 
     def __init__(self) -> None:
         self.seeds: Values = {}
+        self.of_started_pythons: Callable[[], Iterable[str]] = tuple
+        """Returns the notes that the Pythons which the run has started have sent."""
         self._pending: dict[str, tuple[list[str], Any]] | None = None
         """During an import, the last call that has seeded each global generator."""
         self._process = 0
@@ -63,9 +66,12 @@ class SeedNotes:
         if self._pipe is None and os.getpid() == self._process:
             self._pipe = pipe_for_forks()
 
-    def add_those_of_forks(self) -> None:
-        """Add what the run's forks have noted."""
-        if self._pipe is None or os.getpid() != self._process:
+    def add_those_of_children(self) -> None:
+        """Add what the run's forks, and the Pythons that it has started, have noted."""
+        if os.getpid() != self._process:
+            return
+        self.add_sent(self.of_started_pythons())
+        if self._pipe is None:
             return
         try:
             lines = os.read(self._pipe[0], PIPE_BYTES).splitlines()
@@ -143,7 +149,7 @@ NOTES = SeedNotes()
 
 def saved_calls() -> Values:
     """Return what a checkpoint needs to know of the calls so far."""
-    NOTES.add_those_of_forks()
+    NOTES.add_those_of_children()
     return {"seeds": NOTES.seeds, "n_unseeded": seed_calls().n_unseeded}
 
 

@@ -15,7 +15,6 @@ are analysed in the same way as the script.
 from __future__ import annotations
 
 import ast
-import inspect
 import random
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import ModuleType
@@ -34,6 +33,7 @@ from quorumlab.flows.python.copying.lookups import (
 )
 from quorumlab.flows.python.copying.module_parts import all_parts
 from quorumlab.flows.python.imported.sources import DEFINITIONS, FUNCTIONS, sources_of
+from quorumlab.sim_core.model_process.calling.lazy_annotations import signature_of
 
 STEADY_PACKAGES = frozenset(
     {"__main__", "abc", "argparse", "builtins", "collections", "configparser", "copy", "csv"}
@@ -154,6 +154,6 @@ def _takes_seed(callee: object) -> bool:
     if callee is UNKNOWN or not callable(callee):
         return False
     try:
-        return not SEED_PARAMETERS.isdisjoint(inspect.signature(callee).parameters)
+        return not SEED_PARAMETERS.isdisjoint(signature_of(callee).parameters)
     except TypeError, ValueError:  # a compiled function need not have a signature
         return False

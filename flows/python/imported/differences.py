@@ -23,6 +23,7 @@ import inspect
 import os
 import reprlib
 import sys
+from annotationlib import Format
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from importlib.machinery import SourceFileLoader
@@ -157,7 +158,9 @@ def _function_differences(
         ),
         *zip(arguments.kwonlyargs, arguments.kw_defaults, strict=True),
     ]
-    parameters = inspect.signature(matching[0], follow_wrapped=False).parameters
+    parameters = inspect.signature(
+        matching[0], follow_wrapped=False, annotation_format=Format.FORWARDREF
+    ).parameters
     for key, value in (
         (argument.arg, value) for argument, value in defaults if argument.arg in parameters
     ):

@@ -27,5 +27,5 @@ For example, for `class Town` with `__init__(self, size=(9, 9), seed=None)` and 
 parameters `{"size": [20, 20]}` and the seed 7 give `Town(size=(20, 20), seed=7)` in a `Stepper`.
 
 `spelling` writes the same call as source code, for the plain script that checks a run. `wrappers`
-suggests a wrapper if no setting can express an argument.
+suggests a wrapper if no setting can express an argument. `lazy_annotations` reads signatures.
 """

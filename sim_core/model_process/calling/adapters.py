@@ -38,7 +38,6 @@ from . import arguments
 from .agentpy_stepping import AgentPyStepper, reporters_of
 from .arguments import (
     EMPTY,
-    LAZY_ANNOTATIONS,
     Make,
     Parameters,
     arguments_for,
@@ -48,6 +47,7 @@ from .arguments import (
     parameters_of,
 )
 from .hydra_app import describe_app, overrides_of, run_app
+from .lazy_annotations import signature_of
 from .loading import find
 from .source import names_in, returned_names
 from .stepping import Stepper
@@ -374,7 +374,7 @@ def _needs_an_object(owner: Any, name: str) -> bool:
     if not callable(member):  # a property
         return False
     try:
-        first = next(iter(inspect.signature(member, **LAZY_ANNOTATIONS).parameters.values()), None)
+        first = next(iter(signature_of(member).parameters.values()), None)
     except ValueError:  # compiled code
         return True
     if first is None or first.kind in (first.KEYWORD_ONLY, first.VAR_KEYWORD):

@@ -37,6 +37,7 @@ from ..hooks import is_from
 from ..nested import NUMBER_KEYS, REPLACE, key_text
 from ..protocol import Unusable, Values
 from .contents import default_value
+from .lazy_annotations import signature_of
 from .source import names_in
 
 Parameters = dict[str, Parameter]
@@ -46,8 +47,6 @@ EMPTY = Parameter.empty
 MAX_DEPTH = 3
 MAX_KEYS = 1_000
 """A default dictionary with more is data, and is not searched for seeds."""
-LAZY_ANNOTATIONS: Values = {"annotation_format": 3} if sys.version_info >= (3, 14) else {}
-"""`Format.FORWARDREF`: an annotation may name what is imported for type checkers only."""
 SEED_TYPES = {"Generator": "numpy", "RandomState": "random_state", "Random": "random"}
 VALUE_MODULES = {"builtins", "typing", "collections", "inspect", "numpy", "pandas", "pathlib", "numbers", "decimal", "fractions", "datetime", "random", "os"}  # fmt: skip
 """Their classes are values, which are not built from nested parameters."""
@@ -73,7 +72,7 @@ def parameters_of(factory: Any) -> Parameters:
     if is_ordinary and inspect.isfunction(factory.__init__):  # not that of an inherited __new__
         function = types.MethodType(factory.__init__, factory)
     try:
-        found = inspect.signature(function, **LAZY_ANNOTATIONS).parameters.values()
+        found = signature_of(function).parameters.values()
     except ValueError:  # compiled code
         return {"keywords": Parameter("keywords", Parameter.VAR_KEYWORD)}
     names = getattr(sys.modules.get(getattr(function, "__module__", "")), "__dict__", {})

@@ -16,6 +16,7 @@ from typing import Any
 from ..position import POSITION
 from ..protocol import Unusable, Values
 from .arguments import EMPTY, converted
+from .lazy_annotations import signature_of
 
 
 def is_hydra_app(function: Any) -> bool:
@@ -53,7 +54,7 @@ def _signature(config: Values) -> Values:
 def overrides_of(main: Any, given: Values, description: Values) -> list[str]:
     """Return parameters as an application's overrides."""
     values = converted(given, EMPTY)
-    argument = next(iter(inspect.signature(main).parameters))
+    argument = next(iter(signature_of(main).parameters))
     overrides: list[str] = []
     if argument not in description.get("others", ()) and isinstance(values.get(argument), dict):
         overrides += _overrides(values.pop(argument), "")

@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..hooks import is_from
 from ..protocol import APPLY, Unusable, Values
 from ..reading.collections_log import catch_up
+from .lazy_annotations import annotations_of
 from .named_modules import module_in
 
 if TYPE_CHECKING:
@@ -189,7 +190,7 @@ def annotated_classes(holder: Any, name: str) -> set[Any]:
     for base in type(holder).__mro__:
         for owner in (base, vars(base).get("__init__")):
             try:
-                hint = getattr(owner, "__annotations__", {}).get(name)
+                hint = annotations_of(owner).get(name)
                 if isinstance(hint, str):  # Python 3.9 cannot evaluate `| None`
                     hint = hint.removesuffix(" | None")
                 names = getattr(sys.modules.get(base.__module__), "__dict__", {})

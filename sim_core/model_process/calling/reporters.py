@@ -46,6 +46,7 @@ from ..protocol import REPORTERS_KEY, Unusable, Values, format_error
 from ..reading.attributes import optional
 from ..reading.kept_tables import keep, tables_in
 from ..reading.report import Report, listed
+from .lazy_annotations import signature_of
 from .named_modules import module_in
 
 Functions = dict[str, Callable[..., Any]]
@@ -73,7 +74,7 @@ def reporters_in(file: str, folder: str) -> Functions:
 
 def takes_result(reporter: Callable[..., Any]) -> bool:
     """Return whether a reporter asks for the return value of the model's method, after the model."""
-    return list(inspect.signature(reporter).parameters)[1:2] == ["result"]
+    return list(signature_of(reporter).parameters)[1:2] == ["result"]
 
 
 def parameters_asked_by(reporter: Callable[..., Any], known: Collection[str]) -> list[str]:
@@ -82,7 +83,7 @@ def parameters_asked_by(reporter: Callable[..., Any], known: Collection[str]) ->
     >>> parameters_asked_by(lambda model, result, load, *, tills=1, digits=2: 0, ["tills", "load"])
     ['load', 'tills']
     """
-    further = list(inspect.signature(reporter).parameters.values())[1 + takes_result(reporter) :]
+    further = list(signature_of(reporter).parameters.values())[1 + takes_result(reporter) :]
     named = [x for x in further if x.kind in (x.POSITIONAL_OR_KEYWORD, x.KEYWORD_ONLY)]
     return [each.name for each in named if each.name in known]
 
@@ -155,7 +156,7 @@ class Reporters:
                 "model.n_ill`. Imported functions, and names that begin with _, do not count"
             )
         for name, function in reporters.functions.items():
-            signature = inspect.signature(function)
+            signature = signature_of(function)
             known = parameters_asked_by(function, parameters)
             try:
                 signature.bind(*[None] * (1 + takes_result(function)), **dict.fromkeys(known))
@@ -176,7 +177,7 @@ class Reporters:
         """
         names = set(_attributes_in(changed))
         for name, function in self.functions.items():
-            for asked in parameters_asked_by(function, inspect.signature(function).parameters):
+            for asked in parameters_asked_by(function, signature_of(function).parameters):
                 if asked.lstrip("_") in names:
                     raise BadReporter(
                         f"{self.place_of(name)} asks for the parameter {asked}, but the intervention "

@@ -30,11 +30,14 @@ from __future__ import annotations
 import functools
 import importlib
 import inspect
+import json
+import os
 import random
 import sys
 from collections.abc import Collection
 from typing import Any
 
+from .. import opened
 from ..generators import GENERATORS, derived_seed, is_loaded, state_of
 from ..hooks import when_imported
 from ..messages import Request, Response
@@ -43,7 +46,9 @@ from ..protocol import Unusable, Values
 from ..reading.mesa_names import expect_model_in_its_module
 from ..seed_calls import WATCHED, seed_calls
 from ..seed_notes import NOTES
+from ..startup._quorumlab_files import SEEDS
 from .arguments import Make, make_object
+from .lazy_annotations import signature_of
 
 PLAIN = ("random", "numpy.random")
 """The generators that get the run's seed if the model does not."""
@@ -91,6 +96,7 @@ class Seeds:
         self._is_given = False
         self.calls = seed_calls()
         self.calls.note = NOTES.note
+        NOTES.of_started_pythons = opened.sent_seeds
         for name in WATCHED:
             when_imported(name, self.calls.watch)
         for name in GENERATORS:
@@ -114,7 +120,9 @@ class Seeds:
         self._mesa_random = None
         self._is_given = request.get("is_seed_given", False)
         NOTES.start()
-        self.calls.start(self._seed, request.get("handed_seeds", ()), request.get("kept_seeds"))
+        seeds = self._seed, request.get("handed_seeds", ()), request.get("kept_seeds")
+        self.calls.start(*seeds)
+        os.putenv(SEEDS, json.dumps(seeds))  # not in `os.environ`, which belongs to the model
         self._seed_globals()
 
     def forget_unloaded(self) -> None:
@@ -135,7 +143,7 @@ class Seeds:
         if self._is_shared and self._is_given:
             self._expect_no_twins()
         NOTES.note_numba()
-        NOTES.add_those_of_forks()
+        NOTES.add_those_of_children()
         return {
             "mesa_seed": self.of_mesa,
             "own_seeds": NOTES.seeds,
@@ -246,7 +254,7 @@ class Seeds:
                 return create(cls, *arguments, **dict(keywords, seed=self._seed_for_mesa()))
             return model
 
-        parameters = inspect.signature(initialise).parameters
+        parameters = signature_of(initialise).parameters
         if "rng" in parameters:
             base.__init__ = since_mesa_3
         elif "__new__" in vars(base):

@@ -45,8 +45,9 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import cache, partial
 from pathlib import PosixPath, PurePosixPath
-from typing import Any
+from typing import Any, ForwardRef
 
+from ..calling.lazy_annotations import annotations_of
 from . import data_frames, idle_objects
 from .containers import expect_restorable
 from .iterators import ITERATOR_REDUCERS
@@ -304,6 +305,9 @@ def _update(target: Any, items: list[Any]) -> None:
 def _reduce_class(kind: type) -> Any:
     made = (types.MemberDescriptorType, types.GetSetDescriptorType)
     members = {n: v for n, v in vars(kind).items() if n != "_abc_impl" and not isinstance(v, made)}
+    members.pop("__annotations_cache__", None)
+    if members.pop("__annotate_func__", None):  # from Python 3.14 on; it holds all of `vars(kind)`
+        members["__annotations__"] = annotations_of(kind)
     first = {name: members.pop(name) for name in ("__slots__", "__module__") if name in members}
     return _then(type(kind), (kind.__name__, kind.__bases__, first), _set_all, members)
 
@@ -378,6 +382,7 @@ REDUCERS: dict[type, Reducer] = {
     types.MethodType: lambda method: (types.MethodType, (method.__func__, method.__self__)),
     types.ModuleType: lambda module: (importlib.import_module, (module.__name__,)),
     types.MappingProxyType: lambda proxy: (types.MappingProxyType, (dict(proxy),)),
+    ForwardRef: lambda name: (ForwardRef, (name.__forward_arg__,)),
     property: lambda found: (property, (found.fget, found.fset, found.fdel)),
     classmethod: lambda method: (classmethod, (method.__func__,)),
     staticmethod: lambda method: (staticmethod, (method.__func__,)),

@@ -29,7 +29,6 @@ from __future__ import annotations
 import base64
 import gc
 import hashlib
-import inspect
 import io
 import json
 import random
@@ -41,6 +40,7 @@ from typing import IO, Any
 
 from .. import opened
 from ..calling.intervention import Intervention, function_in
+from ..calling.lazy_annotations import signature_of
 from ..calling.loading import own_modules
 from ..calling.stepping import Stepper
 from ..forking import output_of_fork
@@ -380,8 +380,8 @@ def _cause(stepper: Stepper, state: Values, module: str) -> str:
 def _saves_itself(model: Any) -> bool:
     """Return whether a model has `save()` and `load(state)`, and not other methods of those names."""
     try:
-        inspect.signature(model.save).bind()
-        (state,) = inspect.signature(model.load).bind(b"").arguments
+        signature_of(model.save).bind()
+        (state,) = signature_of(model.load).bind(b"").arguments
     except (AttributeError, TypeError, ValueError):
         return False
     # A method such as `load(path)` reads a file, and a class method makes a new model.

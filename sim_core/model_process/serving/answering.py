@@ -21,6 +21,7 @@ from ..ending import (
 )
 from ..messages import Request, Response
 from ..protocol import ALMOST_ANSWERED, ANSWERED, format_error
+from ..system.forkserver import leave_forkserver
 from ..system.processes import exit_like, peak_rss_mb, seconds_of_children
 from .target import Target
 
@@ -70,6 +71,7 @@ def answer(model: Target, request: Request, responses: IO[bytes]) -> Response:
     used = cpu_seconds()
     last = Response()
     opened.begin()
+    leave_forkserver()
     try:
         for last in (
             model.execute(request)

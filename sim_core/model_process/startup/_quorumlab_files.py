@@ -62,7 +62,7 @@ APPEND = "a"
 MISS = "m"
 LIST = "l"
 SEEDS = "QUORUMLAB_SEEDS"
-"""The variable with the seeds of a command's run, and the kind of a note on a seed (`../command_seeds.py`)."""
+"""The variable with the seeds of the run, and the kind of a note on a seed (`../command_seeds.py`)."""
 
 _PREFIX = os.path.dirname(os.path.dirname(os.__file__))
 FOREIGN = (

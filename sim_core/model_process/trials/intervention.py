@@ -32,6 +32,7 @@ from ..calling.intervention import (
     place_of,
     value_at,
 )
+from ..calling.lazy_annotations import signature_of
 from ..calling.stepping import Stepper
 from ..protocol import Unusable, Values, format_error, is_own_file
 from ..reading.attributes import optional
@@ -126,7 +127,7 @@ def _agents_have(model: Any, name: str) -> bool:
 def _to_function(change: Intervention) -> str | None:
     start = f"intervention.apply={change.apply}"
     try:
-        signature = inspect.signature(function_in(str(change.apply), change.folder))
+        signature = signature_of(function_in(str(change.apply), change.folder))
     except Exception as error:  # noqa: BLE001 - the user's file can fail in any way
         return f"{start} cannot be loaded: {format_error(error)}"
     try:

@@ -30,6 +30,7 @@ from typing import NamedTuple
 from quorumlab.sim_core.model_process import command_seeds, hooks, protocol, seed_calls
 from quorumlab.sim_core.model_process.calling import (
     intervention,
+    lazy_annotations,
     named_modules,
     reporters,
 )
@@ -69,11 +70,12 @@ MODULES = (
     report,
     protocol,
     intervention,
+    lazy_annotations,
     named_modules,
     reporters,
     hooks,
 )
-"""The last six lend only a few names. No name is defined in two of the others."""
+"""The last seven lend only a few names. No name is defined in two of the others."""
 
 
 class Definition(NamedTuple):

@@ -126,6 +126,8 @@ class MainFunction:
             yield f"seed_calls().package = {self.spelled['package']!r}"
         values = request["seed"], request["handed_seeds"], request["kept_seeds"]
         yield call_text("seed_calls().start", *map(repr, values))
+        if request["kept_seeds"] is not None:
+            yield call_text("call_in_each_python", "watch_started_python", *map(repr, values))
 
     def _load_and_seed(self) -> Lines:
         """Yield the lines that import the model and seed the global generators."""

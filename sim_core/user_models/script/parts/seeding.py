@@ -7,6 +7,8 @@ import inspect
 import random
 from typing import Any
 
+from quorumlab.sim_core.model_process.calling.lazy_annotations import signature_of
+
 
 def seed_numba(for_numpy: int, for_random: int) -> None:
     """Seed the generators that compiled code uses, as `seed()` inside such code would."""
@@ -56,7 +58,7 @@ def seed_mesa(first: int, seed: int, before_first: Any = None) -> None:
     old_new = original(mesa.Model.__new__)
     vars(init)["without_seeds"] = old_init
     vars(new)["without_seeds"] = old_new
-    parameters = inspect.signature(old_init).parameters
+    parameters = signature_of(old_init).parameters
     if "rng" in parameters:
         mesa.Model.__init__ = init
     else:

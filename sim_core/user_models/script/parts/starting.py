@@ -24,6 +24,7 @@ import types
 from collections.abc import Iterator
 from typing import Any
 
+from quorumlab.sim_core.model_process.calling.lazy_annotations import signature_of
 from quorumlab.sim_core.model_process.protocol import valid_json
 from quorumlab.sim_core.model_process.reading.text import program_text
 
@@ -47,7 +48,7 @@ def restart_with(fixed: dict[str, str], **defaults: str) -> None:
 def default_of(function: Any, name: str) -> Any:
     """Return the default value of a parameter."""
     return (
-        inspect.signature(function.__init__ if inspect.isclass(function) else function)
+        signature_of(function.__init__ if inspect.isclass(function) else function)
         .parameters[name]
         .default
     )

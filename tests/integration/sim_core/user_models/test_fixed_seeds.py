@@ -87,19 +87,22 @@ def test_refusal_comes_before_the_runs_and_leaves_nothing():
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs forks")
-def test_seed_in_a_pool_of_the_model_is_refused_and_varied():
+@pytest.mark.nightly_except("forkserver")
+@pytest.mark.parametrize("start", ["forkserver", "fork", "spawn"])
+def test_seed_in_a_pool_of_the_model_is_refused_and_varied(start):
     source = """
         import multiprocessing, random
         def one(number):
             return random.Random(number).random()
         def simulate(seed=0):
-            with multiprocessing.get_context("fork").Pool(2) as pool:
+            with multiprocessing.get_context("START").Pool(2) as pool:
                 return {"x": sum(pool.map(one, [41, 42])), "noise": seed}
     """
-    write({"m.py": source})
+    write({"m.py": source.replace("START", start)})
     assert f"{REFUSAL} m.py:4" in attempt(*MODEL).err
     expected = [sum(random.Random(varied(n, seed)).random() for n in (41, 42)) for seed in SEEDS]
-    assert ran(*MODEL, "fixed_seeds=vary").values("x") == expected
+    found = ran(*MODEL, "fixed_seeds=vary")
+    assert (found.values("x"), found.warnings) == (expected, [])
 
 
 def test_seed_in_the_python_of_a_command_is_refused_and_both_ways_on_are_right():

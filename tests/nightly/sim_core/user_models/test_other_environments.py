@@ -1,6 +1,5 @@
-"""Models that need PyTorch, Mesa 3.5, Python 3.14 or R."""
+"""Models that need PyTorch, Mesa 3.5 or R."""
 
-import random
 import shutil
 import subprocess
 from pathlib import Path
@@ -9,7 +8,7 @@ import pytest
 
 import quorumlab
 from tests.support.commands.projects import attempt, ran, write
-from tests.support.own_models.interpreters import environment_with, python_from
+from tests.support.own_models.interpreters import environment_with
 from tests.support.own_models.replayed import numbers_of_script, stored_numbers
 from tests.support.own_models.without_ledger import SEEDS
 
@@ -47,26 +46,6 @@ class M(mesa.Model):
     def step(self):
         self.agents.do("step")
 """
-ANNOTATED = """
-import random
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-def run(a: float = 1.0, sizes: Sequence[int] = (1, 2)) -> dict:
-    return {"y": a * random.random()}
-
-class Steps:
-    def __init__(self, a: float = 1.0, sizes: Sequence[int] = (1, 2)):
-        self.y = a * random.random()
-
-    def step(self) -> Sequence[int]:
-        pass
-
-    def metrics(self) -> Sequence[int]:
-        return {"y": self.y}
-"""
 R = """
 a <- commandArgs(TRUE)
 set.seed(as.numeric(a[2]))
@@ -101,7 +80,7 @@ def test_torch_that_computes_at_import(package_index, tmp_path):
 
 @pytest.mark.timeout(900)
 def test_data_recorder_of_mesa(package_index, tmp_path):
-    python = environment_with(tmp_path / "venv", "mesa==3.5.*", "networkx", minor=12)
+    python = environment_with(tmp_path / "venv", "mesa==3.5.*", "networkx")
     write({"m.py": RECORDER})
     found = ran("--model", "m.py:M", "--python", str(python), "simulation.steps=5", name="recorded")
     by_hand = f"import m\nfor seed in {SEEDS}:\n    x = m.M(rng=seed)\n    x.run_for(5)\n    print(x.total)"
@@ -114,17 +93,6 @@ def test_data_recorder_of_mesa(package_index, tmp_path):
     rows = results.table(name).query("replicate == 0")
     assert rows.groupby("step")["agent"].nunique().to_dict() == dict.fromkeys(range(6), 10)
     assert table["last_step"] == 5
-    expect_repeatable(found, python)
-
-
-@pytest.mark.parametrize("name", ["run", "Steps"])
-def test_annotation_that_python_3_14_does_not_evaluate(name):
-    python = python_from(14)
-    write({"m.py": ANNOTATED})
-    found = ran(
-        "--model", f"m.py:{name}", "--python", python, "parameters.a=2", "simulation.steps=1"
-    )
-    assert found.values("y") == [2 * random.Random(seed).random() for seed in SEEDS]
     expect_repeatable(found, python)
 
 

@@ -16,6 +16,17 @@ from quorumlab.flows.python.copying.model_file import model_file
 from quorumlab.sim_core.versions.fingerprints import meaning_of
 
 NOTEBOOKS = {
+    "annotations that are never evaluated": [
+        "from dataclasses import dataclass\nfrom typing import TYPE_CHECKING, NamedTuple\nif TYPE_CHECKING:\n from decimal import Decimal",
+        "@dataclass\nclass P:\n a: Decimal = 1\n next: P | None = None\n def v(self, b: Decimal) -> Later: return self.a + b",
+        "class Later(NamedTuple):\n x: Decimal = 2",
+        "def g(seed: Decimal = 0) -> Decimal: return seed\nN: Decimal = g(4); p = P(3)",
+        "def f(q: P = P(5), n: Absent[int] = 1) -> Decimal: return p.v(N), q.a, Later().x",
+    ],
+    "template strings and exceptions without brackets": [
+        "N = 2; T = t'{N:>3} beds'",
+        "def f():\n try: return int(t'{N!r} and {N + 1}')\n except TypeError, ValueError: return t'{N=}'.values, T.values, T.strings",
+    ],
     "comprehension over lines": [
         "def f(a=1, b=2):\n return tuple(\n x\n for x in range(5)\n if x > a\n and x != b\n ), [\n y\n for y in (a and\n [a]\n or [b])\n if y\n ]"
     ],
