@@ -66,7 +66,8 @@ def compare_stored(
     if len(names) != 2 or asked.get("baseline") or not have_same_points(ledger, *names):
         return compare_experiments(ledger, names, console, **asked)
     old, new = names
-    paired = compare_against(ledger, old, new, console, **pairwise_options | {"html_file": None})
+    pairwise_options["html_file"] = None
+    paired = compare_against(ledger, old, new, console, **pairwise_options)
     command = f"quorumlab compare {new} --against {old}"
     opening = (
         f"\nThe output below, and any file that you save, puts all points side by side. "

@@ -239,7 +239,7 @@ def run_named_as_flow(named: NamedPlan, listener: ProgressListener) -> None:
     expect_server()
     # Heartbeats are turned off for a temporary server. That server ends with this process anyway,
     # and stopping Prefect's heartbeat takes up to a second.
-    settings = {PREFECT_FLOWS_HEARTBEAT_FREQUENCY: None} if is_temporary() else {}
+    settings: dict[Any, None] = {PREFECT_FLOWS_HEARTBEAT_FREQUENCY: None} if is_temporary() else {}
     try:
         with temporary_settings(settings):
             _call_flow(work)

@@ -113,7 +113,8 @@ class History:
         if not where:
             return self
         results = self.results.within(where)
-        stored = self.experiment.model_dump() | {"points": results.point_descriptions}
+        stored = self.experiment.model_dump()
+        stored["points"] = results.point_descriptions
         return History(self.ledger, Experiment(**stored), results)
 
     def records_of(self, replicates: range) -> list[RunRecord]:

@@ -327,7 +327,9 @@ def _are_close(
     relative, of_largest = tolerance or (0.0, 0.0)
     largest = np.abs(old[np.isfinite(old)]).max(initial=0)
     with np.errstate(over="ignore"):  # the distance between huge numbers may be infinite
-        return np.isclose(new, old, rtol=relative, atol=of_largest * largest, equal_nan=True)
+        return np.asarray(
+            np.isclose(new, old, rtol=relative, atol=of_largest * largest, equal_nan=True)
+        )
 
 
 def _array(values: Numbers | Sequence[float | None]) -> NDArray[np.float64]:

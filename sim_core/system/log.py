@@ -35,7 +35,8 @@ class BothLoggers(logging.LoggerAdapter[logging.Logger]):
         """Log to both. Each applies its own level."""
         # Without any handler, `logging` would print warnings that the terminal already shows.
         if self.logger.hasHandlers() or not FILES.handlers:
-            self.logger.log(level, msg, *args, **{"stacklevel": 2} | kwargs)
+            options: dict[str, Any] = {"stacklevel": 2} | kwargs
+            self.logger.log(level, msg, *args, **options)
         if _is_for_files(level):
             self._of_files.log(level, msg, *args, **kwargs)
 

@@ -126,7 +126,9 @@ class Structure:
         has_gaps = len(levels) <= MAX_LEVELS and bool((np.diff(levels) != 1).all())
         is_event = set(levels.tolist()) <= {0, 1}
         is_even = self.sizes([name]).min() >= max(MIN_REPEATS, self.sizes([name]).max() / 4)
-        return self.is_laid_out(name) or (not is_event and is_blocked) or (has_gaps and is_even)
+        return bool(
+            self.is_laid_out(name) or (not is_event and is_blocked) or (has_gaps and is_even)
+        )
 
     def telling_apart(self, names: Sequence[str], points: Sequence[str]) -> list[str]:
         """Return the columns of numbers that make each row a setting of its own, as in a table of means.

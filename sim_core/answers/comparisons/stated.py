@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from quorumlab.sim_core.answers.comparisons.cautions import worded
 from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
@@ -40,7 +42,8 @@ class StatedReport(Report):
     def of(cls, report: Report) -> StatedReport:
         """Return the same results with their sentences."""
         rankings = tuple(StatedRanking(**vars(ranking)) for ranking in report.rankings)
-        return cls(**(vars(report) | {"rankings": rankings}))
+        fields: dict[str, Any] = vars(report) | {"rankings": rankings}
+        return cls(**fields)
 
     @property
     def comparisons(self) -> tuple[StatedComparison, ...]:

@@ -262,7 +262,7 @@ class State:
             "proposals": Proposals(**parts["proposals"]),
             "signatures": Signatures(**parts["signatures"]),
         }
-        return cls(**whole)
+        return cls(**whole)  # type: ignore[arg-type]
 
 
 NODES = {"received.node", "proposals.proposer", "proposals.voters", "signatures.proposer"}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
+from typing import cast
 
 import altair as alt
 import pandas as pd
@@ -102,7 +103,7 @@ def _distributions(
     title = alt.Title("How agents differ", subtitle=["median, and the central 50 % and 90 %", note])
     chart: alt.FacetChart = panel.facet(alt.Facet("variable:N", sort=list(names)), columns=4)
     chart = chart.resolve_scale(x="independent")
-    return chart.properties(title=title)
+    return cast("alt.FacetChart", chart.properties(title=title))
 
 
 def _shares(points: Mapping[str, pa.Table], name: str, note: str) -> alt.TopLevelMixin | None:

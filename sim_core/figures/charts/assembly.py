@@ -35,7 +35,8 @@ def in_panels(whole: Spec, layers: Sequence[Spec], panels: Sequence[Spec]) -> Sp
 def as_chart(spec: Spec, table: pd.DataFrame) -> alt.TopLevelMixin:
     """Return a result of `in_panels` as an Altair chart."""
     if "facet" in spec:
-        return alt.FacetChart(table, **spec | {"spec": layered(spec["spec"])})
+        faceted: Spec = spec | {"spec": layered(spec["spec"])}
+        return alt.FacetChart(table, **faceted)
     return layered(spec | {"data": table})
 
 
@@ -46,4 +47,5 @@ def layered(spec: Spec) -> alt.LayerChart:
             alt.Chart(**layer | {"encoding": alt.FacetedEncoding(**layer["encoding"])})
             for layer in spec["layer"]
         ]
-    return alt.LayerChart(**spec | {"layer": layers})
+    whole: Spec = spec | {"layer": layers}
+    return alt.LayerChart(**whole)

@@ -254,7 +254,7 @@ class Encodings:
         values = data[next(name for name in ("mean", "median", "value") if name in data)]
         has_mark = values > 0 if "top" in data else values.notna()
         is_coloured = field == ENTRY or ~data["is_neutral"].to_numpy()
-        drawn = set(data[field][has_mark.to_numpy() & is_coloured].unique())
+        drawn = set(data[field].to_numpy()[has_mark.to_numpy() & is_coloured])
         if drawn >= set(domain):
             return encoding
         listed = [value for value in domain if value in drawn]

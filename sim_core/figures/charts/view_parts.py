@@ -310,7 +310,7 @@ def factor_parts(
         "tickCount": len(texts),
     }
     named: Spec = {"field": f"t{k}", "type": "ordinal", "title": as_plain(factor.heading)}
-    categories = named | {"scale": {"domain": texts}, "axis": labels}
+    categories: Spec = named | {"scale": {"domain": texts}, "axis": labels}
     x = categories
     if has_axis(factor):
         x = number_encoding(f"f{k}", axis or factor_axis(factor), padding=14)

@@ -208,7 +208,9 @@ class Views:
             for axis in axes[:MAX_SCATTERS]
         ]
         placements = [Placement(table, max_dots=MAX_DOTS // len(tables)) for table in tables]
-        specs = [placed.specification() | {"data": placed.data} for placed in placements]
+        specs: list[dict[str, Any]] = [
+            placed.specification() | {"data": placed.data} for placed in placements
+        ]
         title, *_ = [spec.pop("title") for spec in specs]
         panels = [layered(spec | {"width": 200, "height": 180}) for spec in specs]
         return FigureChart(alt.ConcatChart(concat=panels, columns=3, title=title), tables)

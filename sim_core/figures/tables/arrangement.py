@@ -166,7 +166,7 @@ def _cells_over(layout: Layout, x: int | None, hidden: Sequence[int]) -> Codes:
     is_new = np.zeros(len(codes), dtype=bool)
     for axis in hidden:
         is_new |= ~np.isin(codes[:, axis], on_lines[:, axis])
-    return all_cells[~(is_beside & is_new)]
+    return np.asarray(all_cells[~(is_beside & is_new)])
 
 
 def _part_of(layout: Layout, cells: Codes) -> Layout:

@@ -68,9 +68,9 @@ class Term:
         max_per_factor = round(MAX_CONTRASTS ** (1 / len(self.axes)))
         product = np.ones((len(self.groups), 1))
         for places, is_ordered in zip(self.places, self._are_ordered, strict=True):
-            factor_contrasts = contrasts(places.max() + 1, max_per_factor, is_ordered=is_ordered)[
-                places
-            ]
+            factor_contrasts = contrasts(
+                int(places.max()) + 1, max_per_factor, is_ordered=is_ordered
+            )[places]
             product = (product[:, :, None] * factor_contrasts[:, None, :]).reshape(len(places), -1)
         return self.isolated(product)
 

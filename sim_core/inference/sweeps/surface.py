@@ -41,7 +41,7 @@ def spans_powers_of_ten(means: Values, samples: Sequence[Values]) -> bool:
     separate all of their runs.
     """
     min_ratio, max_ratio = POWERS_OF_TEN
-    return (
+    return bool(
         are_apart(samples, APART)
         and means.max() / max_ratio < means.min() <= means.max() / min_ratio
     )

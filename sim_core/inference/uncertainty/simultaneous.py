@@ -45,8 +45,8 @@ def simultaneous_band(gaps: Values, alpha: float = 0.05) -> tuple[Values, Values
     by_bootstrap = _largest_t(
         counts @ residuals / n_resampled, counts @ residuals**2 / n_resampled, n_resampled, alpha
     )
-    single, all_steps = (t_quantile(n - 1, alpha / n_tests) for n_tests in (1, varies.sum()))
-    factor = min(max(single, by_signs, by_bootstrap), MOST * all_steps)
+    single, all_steps = (t_quantile(n - 1, alpha / n_tests) for n_tests in (1, int(varies.sum())))
+    factor = min(max(float(single), by_signs, by_bootstrap), MOST * float(all_steps))
     return mean * scale, factor * sd / np.sqrt(n) * scale
 
 

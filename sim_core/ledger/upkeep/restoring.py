@@ -66,7 +66,7 @@ def restore(
                 "command has ended"
             )
         revoke(connection, [run])
-        mended = {"state": State.FINISHED, "error": None, "detail": spec.detail}
+        mended: dict[str, object] = {"state": State.FINISHED, "error": None, "detail": spec.detail}
         mended |= identity_of(spec) | {"steps": end.next_step, "head": end.head.hex()}
         connection.execute(update(RUNS).where(RUNS.c.id == run).values(mended))
         for table in row_tables():

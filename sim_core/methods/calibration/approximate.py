@@ -162,8 +162,8 @@ def adjusted(runs: Runs, weights: Array, rng: np.random.Generator) -> Array:
 
     Separate peaks and choices get a regression each. Where the model cannot meet the data, points move less.
     """
-    peaks = fit_mixture(runs.points, weights, rng).peaks(runs.points, weights)
-    peaks = peaks + (peaks.max() + 1) * runs.choices
+    nearest = fit_mixture(runs.points, weights, rng).peaks(runs.points, weights)
+    peaks = nearest + (nearest.max() + 1) * runs.choices
     moved = runs.points.copy()
     for peak in np.unique(peaks[weights > 0]):
         own = (peaks == peak) & (weights > 0)

@@ -239,7 +239,7 @@ def _added_up(
                 "values to add up"
             )
     groups = [
-        [data[k] for k in places]
+        [data[int(k)] for k in places]
         for places in table.groupby(list(keys), sort=False).indices.values()
     ]
     whole = [own for own in groups if len(own) == len(totals)]

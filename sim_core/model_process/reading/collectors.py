@@ -98,7 +98,7 @@ def mesa_count(model: Any) -> str | None:
 
 def _generators(model: Any) -> tuple[list[Any], list[Any]]:
     """Return the generators of `random` that a model may use, and its bit generators of NumPy."""
-    held = [getattr(model, "random", None), *getattr(model, "__dict__", {}).values()]
+    held: list[Any] = [getattr(model, "random", None), *getattr(model, "__dict__", {}).values()]
     plain = [random, *(each for each in held if type(each) is random.Random)]
     return plain, [each.bit_generator for each in held if hasattr(type(each), "bit_generator")]
 

@@ -20,7 +20,7 @@ from bisect import bisect_right
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import accumulate
-from typing import NamedTuple, overload
+from typing import Any, NamedTuple, overload
 
 from quorumlab.sim_core.runs.points.draws import Drawn
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -112,7 +112,7 @@ class PointRuns(Sequence[RunSpec]):
 
     def _spec(self, replicate: int) -> RunSpec:
         draws = self.given.draws
-        run_fields = {
+        run_fields: dict[str, Any] = {
             "run_key": self._key(replicate),
             "seed": self._seed(replicate),
             "replicate": replicate,

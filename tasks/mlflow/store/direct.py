@@ -109,7 +109,7 @@ class DirectClient(MlflowClient):
         run_name: str | None = None,
     ) -> Run:
         """Create a run, as `MlflowClient` does."""
-        all_tags = {RUN_NAME: run_name} | (tags or {})
+        all_tags: dict[str, Any] = {RUN_NAME: run_name} | (tags or {})
         entries = [RunTag(key, value) for key, value in all_tags.items()]
         first_run = self._first_runs.get(experiment_id)
         if first_run is not None and all_tags[RUN_NAME] == run_name and self._are_plain(entries):

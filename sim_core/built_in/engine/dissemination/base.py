@@ -117,7 +117,7 @@ class Dissemination:
         joined = joined.reshape(self.n_replicates, -1)[proposals.number >> RUN_BITS]
         is_spreading = (joined & ~proposals.known[:, INFORMED]).any(axis=1)
         is_spreading &= state.step - proposals.decided < self.config.dissemination.lifetime
-        return is_spreading | (proposals.decided < 0)
+        return is_spreading | (proposals.decided < 0)  # type: ignore[no-any-return]
 
     def _exchange(self, state: State, exchange: Exchange) -> Mask:
         """Return the delivered updates, shaped like `Proposals.known`, and count the messages."""

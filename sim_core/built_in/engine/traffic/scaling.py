@@ -126,7 +126,7 @@ def prepare(
     return Recording(
         path=rows.path,
         families=rows.families,
-        **{"owner": None, "timestamp": None, **arrays},
+        **{"owner": None, "timestamp": None, **arrays},  # type: ignore[arg-type]
         left_out=left_out,
         notes=tuple(notes),
         changes=rows.changes,

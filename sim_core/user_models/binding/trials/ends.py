@@ -18,7 +18,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 from contextlib import closing
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.model_interface.lengths import OPEN, STEPS
@@ -117,7 +117,8 @@ def _ending(loaded: LoadedModel, request: Request, poll: Callable[[], None]) -> 
         found = loaded.answer(request, poll)["found"]
     except ModelFailed as error:
         return Ending(failure=loaded.explained(error).partition("\n")[0], was_built=False)
-    return Ending(**found | {"flags": tuple(found["flags"])})
+    fields: dict[str, Any] = found | {"flags": tuple(found["flags"])}
+    return Ending(**fields)
 
 
 def _expect_end(settings: ExternalSettings, loaded: LoadedModel, ending: Ending) -> None:
