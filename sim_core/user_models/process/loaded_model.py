@@ -411,10 +411,13 @@ class LoadedModel:
         now = {name: found.get(name, was) for name, was in version.libraries.items()}
         if changes := library_differences(version.libraries, now):
             process.close()
+            remedy = "Install those versions"
+            if not self.python and now.get("python") != version.libraries.get("python"):
+                remedy = "The model runs in quorumlab's own Python, so use a quorumlab with those versions"
             raise ModelFailed(
                 f"{socket.gethostname()} has different libraries from those that the experiment "
                 "began with: "
-                f"{listed(changes)}. Install those versions, or start again with quorumlab run"
+                f"{listed(changes)}. {remedy}, or start again with quorumlab run"
             )
         return process
 

@@ -1,8 +1,8 @@
 """Fetch all that the images are made of: `python -m tests.support.containers.downloads`.
 
 This is the only step that uses the network. Images are then built and run in a network namespace without
-a route out. By default, the two base images are stand-ins from Debian's packages, so no registry of images
-is needed. With BASE_IMAGES=official, they are pulled instead.
+a route out. By default, the two base images are stand-ins from Debian's packages and conda-forge's
+Python, so no registry of images is needed. With BASE_IMAGES=official, they are pulled instead.
 """
 
 import hashlib
@@ -10,6 +10,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 from tests.support.docs.pages import ROOT
@@ -17,7 +18,7 @@ from tests.support.docs.pages import ROOT
 FOLDER = Path(os.environ.get("CONTAINER_CACHE") or "~/.cache/quorumlab-containers").expanduser()
 IS_OFFICIAL = os.environ.get("BASE_IMAGES") == "official"
 PACKAGES = {
-    "python": "python3,python3-venv,python-is-python3,rsync",
+    "python": "ca-certificates,netbase,tzdata,rsync",
     "postgres": "postgresql,postgresql-client",
 }
 LOCKS = ("requirements.lock", "requirements-bootstrap.lock")
@@ -31,12 +32,13 @@ def base_image(kind):
 
 
 def archive_of(kind):
-    return FOLDER / f"{kind}-{'official' if IS_OFFICIAL else 'stand-in'}.tar"
+    name = base_image(kind).rpartition("/")[2].replace(":", "-")
+    return FOLDER / f"{name}-{'official' if IS_OFFICIAL else 'stand-in'}.tar"
 
 
 def python_version():
-    """Return that of the base image. Debian 12 has 3.11."""
-    return re.search(r":(\d+\.\d+)", base_image("python"))[1] if IS_OFFICIAL else "3.11"
+    """Return that of the base image."""
+    return re.search(r":(\d+\.\d+)", base_image("python"))[1]
 
 
 def wheels():
@@ -44,10 +46,35 @@ def wheels():
     return FOLDER / f"wheels-{python_version()}-{hashlib.sha256(locks).hexdigest()[:12]}"
 
 
+def fetch_python(folder):
+    """Install conda-forge's Python in a folder. Return the hooks that put it into /opt of an image."""
+    create = [
+        "micromamba",
+        "create",
+        "--yes",
+        "--quiet",
+        "--override-channels",
+        "--channel=conda-forge",
+    ]
+    place = [f"--prefix={folder}/python", "--relocate-prefix=/opt/python"]
+    subprocess.run([*create, *place, f"python={python_version()}"], check=True)
+    return [
+        f"copy-in {folder}/python /opt",
+        'ln -s /opt/python/bin/python /opt/python/bin/python3 "$1/usr/local/bin"',
+    ]
+
+
+def make_stand_in(kind, file):
+    options = ["--quiet", "--variant=apt", "--format=tar", f"--include={PACKAGES[kind]}"]
+    with tempfile.TemporaryDirectory() as folder:
+        if kind == "python":
+            options += [f"--customize-hook={hook}" for hook in fetch_python(folder)]
+        subprocess.run(["mmdebstrap", *options, "bookworm", file], check=True)
+
+
 def fetch_base(kind, file):
     if not IS_OFFICIAL:
-        options = ["--quiet", "--variant=apt", "--format=tar", f"--include={PACKAGES[kind]}"]
-        subprocess.run(["mmdebstrap", *options, "bookworm", file], check=True)
+        make_stand_in(kind, file)
         return
     name = base_image(kind)
     if kind == "python":  # the Dockerfile installs rsync, which it cannot fetch later
@@ -65,9 +92,7 @@ def fetch_wheels(folder):
         )
     download = [sys.executable, "-m", "pip", "download", "--quiet", "--no-deps", "--dest", folder]
     subprocess.run([*download, *(f"--requirement={ROOT / name}" for name in LOCKS)], check=True)
-    # Packages without a wheel need setuptools. Debian's Python 3.11.2 needs async-timeout, and ours may not.
-    timeout = re.search(r"async-timeout==\S+", (ROOT / LOCKS[0]).read_text())[0]
-    subprocess.run([*download, "setuptools", timeout], check=True)
+    subprocess.run([*download, "setuptools"], check=True)  # for packages without a wheel
 
 
 def main():

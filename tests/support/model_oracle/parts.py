@@ -5,7 +5,6 @@ part prints, becomes a metric. Each part changes only paths of its own, so that 
 Outside the project, parts only read.
 """
 
-import sys
 from typing import NamedTuple
 
 
@@ -170,8 +169,8 @@ OUTPUTS = (
     Part(
         "leave_gzip_open",
         "OPEN.append(file := gzip.open(f'out/{tag}.open.gz', 'wt')); file.write(f'whole {tag}')"
-        # From 3.12 on, Python's own shutdown may cut such a file off, so the model is wrong by hand.
-        + ("; import atexit; atexit.register(file.close)" if sys.version_info >= (3, 12) else ""),
+        # Without this, Python's own shutdown may cut the file off, so the model is wrong by hand.
+        "; import atexit; atexit.register(file.close)",
     ),
     Part(
         "create_wal_database",

@@ -7,18 +7,17 @@ import sys
 import pytest
 
 
-def python_from(minor):
-    """Return an interpreter of at least Python 3.`minor`: this one, or one on the PATH."""
-    if sys.version_info >= (3, minor):
-        return sys.executable
-    for python in filter(None, (shutil.which(f"python3.{n}") for n in range(minor, minor + 3))):
-        if not subprocess.run([python, "-V"], capture_output=True, check=False).returncode:
-            return python
-    return pytest.skip(f"needs python3.{minor} on the PATH")
+def python_of(version):
+    """Return the interpreter on the PATH that has a version such as "3.11"."""
+    python = shutil.which(f"python{version}")
+    if not python or subprocess.run([python, "-V"], capture_output=True, check=False).returncode:
+        pytest.skip(f"needs python{version} on the PATH")
+    return python
 
 
-def environment_with(folder, *requirements, minor=11):
+def environment_with(folder, *requirements, python=sys.executable):
     """Return the interpreter of a new environment with these packages."""
-    subprocess.run([python_from(minor), "-m", "venv", folder], check=True)
-    subprocess.run([folder / "bin/pip", "install", "--no-compile", *requirements], check=True)
+    subprocess.run([python, "-m", "venv", "--without-pip", folder], check=True)
+    pip = [sys.executable, "-m", "pip", "--python", folder / "bin/python"]
+    subprocess.run([*pip, "install", "--no-compile", *requirements], check=True)
     return folder / "bin/python"

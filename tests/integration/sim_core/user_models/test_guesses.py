@@ -29,7 +29,6 @@ def test_thirty_metrics_with_one_cause_get_one_note():
     assert (found.warnings, found.said.count("collect.again=true")) == ([], 1)
 
 
-@pytest.mark.old_python_too  # its Mesa keeps every model alive
 def test_mesa_keeps_no_finished_models_in_a_shared_process():
     settings = "isolation=none", "simulation.steps=1", "experiment.replicates=12", UNCHECKED
     assert max(ran("--model", "agents.py:Counted", *settings).values("kept")) <= 2

@@ -28,12 +28,11 @@ SEEDS = (
 )
 """The later ones have kinds of models that the first ones lack, or a start-up module with `running`."""
 LEAVES_GZIP_OPEN = 47
-"""From Python 3.12 on, this model closes the file when it exits; see `parts.py`."""
-MARKS = {LEAVES_GZIP_OPEN: pytest.mark.old_python_too}
+"""This model closes the file only when it exits; see `parts.py`."""
 
 
 @pytest.mark.nightly_except("1", "2", "3", "4", "47")
-@pytest.mark.parametrize("seed", [pytest.param(seed, marks=MARKS.get(seed, ())) for seed in SEEDS])
+@pytest.mark.parametrize("seed", SEEDS)
 def test_generated_model_gives_what_it_gives_by_hand_and_no_file_is_harmed(seed, tmp_path):
     # The interventions are in test_interventions.py.
     verdict = try_model(seed, tmp_path, keep=True, parts=["stories", "scripts"])

@@ -109,13 +109,10 @@ def test_change_that_the_trial_has_missed_fails_the_run():
     assert (found.values("year"), found.values("output"), found.warnings) == ([2119], [71], [])
 
 
-@pytest.mark.parametrize(
-    "model",
-    # Mesa 3.5, which newer versions of Python get, passes no arguments to step().
-    ["SplitWithoutArgument", pytest.param("Split", marks=pytest.mark.old_python_only)],
-)
-def test_only_a_collector_that_precedes_all_changes_is_read_again(model):
-    found = ran("--model", f"plant.py:{model}", "parameters.hours=3", "simulation.steps=4", ONE)
+def test_only_a_collector_that_precedes_all_changes_is_read_again():
+    found = ran(
+        "--model", "plant.py:SplitWithoutArgument", "parameters.hours=3", "simulation.steps=4", ONE
+    )
     last = [found.values(name) for name in ("year", "output", "twice")]
     assert (last, found.warnings) == ([[2023], [12], [24]], [])
 

@@ -122,7 +122,6 @@ def test_model_without_reporters_has_its_attributes_read(town):
     assert "only metric is the number of agents" in warnings_of(town("Town", bare))
 
 
-@pytest.mark.old_python_too  # its Mesa keeps the events in a simulator
 def test_grass_grows_by_scheduled_events(tmp_path):
     """Mesa 3.3's `simulator.run_for(40)` leaves 127.7 sheep with these seeds. `step()` leaves none."""
     runs = Project(tmp_path, {}).runs(

@@ -342,6 +342,5 @@ def test_function_has_no_time_limit_and_says_that_it_has_no_checkpoints():
     )
 
 
-@pytest.mark.old_python_too  # its Mesa has a simulator, and numbers agents in a class variable
 def test_killed_mesa_model_with_scheduled_events_resumes():
     check_resumes("mesa.examples.advanced.wolf_sheep.model:WolfSheep", sys.executable)

@@ -20,7 +20,7 @@ class M(mesa.Model):
 
 
 def test_scenario_without_a_seed_gets_the_seed_of_its_replicate(tmp_path, package_index):
-    python = environment_with(tmp_path / "venv", "mesa==4.0.0a0", "networkx", minor=12)
+    python = environment_with(tmp_path / "venv", "mesa==4.0.0a0", "networkx")
     project = Project(tmp_path / "project", {"m.py": MODEL}, python)
     for n in (1, 2):
         runs = project.runs("m.py:M", f"parameters.n={n}", "simulation.steps=1", is_checked=True)

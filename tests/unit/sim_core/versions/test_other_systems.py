@@ -10,7 +10,6 @@ from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import File, Version
 
 
-@pytest.mark.old_python_too
 @pytest.mark.parametrize("then", ["C:/Users/ann/sir", "/home/ann/sir"])
 def test_project_is_found_around_its_workspace(tmp_path, then):
     file = File(sha256="0" * 64, meaning="", is_copied=False)

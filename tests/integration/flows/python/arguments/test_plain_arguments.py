@@ -5,14 +5,12 @@ import math
 import shlex
 import sys
 import zlib
-from inspect import signature
 from pathlib import Path
 
 import mesa
 import numpy as np
 import pandas as pd
 import pytest
-from mesa.examples import BoltzmannWealth
 
 from quorumlab import UserError, calibrate, experiments, optimise, run
 from tests.support.commands.inline import call
@@ -126,7 +124,6 @@ def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments,
 
 
 @pytest.mark.nightly_except("words0-steps0")
-@pytest.mark.old_python_too  # its Mesa has another `batch_run`
 @pytest.mark.usefixtures("models")
 @pytest.mark.filterwarnings("ignore::FutureWarning", "ignore::DeprecationWarning")
 @pytest.mark.parametrize(
@@ -134,13 +131,10 @@ def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments,
     [((*QUICK, "check_seed=false"), [4]), ((*ONLY_RUNS, "collect.every=2"), [0, 2, 4])],
 )
 def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps, request):
-    model = BoltzmannWealth
-    seeds = {}
-    if "scenario" in signature(model).parameters:  # since Mesa 3.5
-        write({"wealth.py": WEALTH_WITHOUT_SCENARIO})
-        model = importlib.import_module("wealth").Wealth
-        request.addfinalizer(lambda: sys.modules.pop("wealth"))
-        seeds = {"rng": [7]}  # `batch_run` now overwrites the grid's seed
+    write({"wealth.py": WEALTH_WITHOUT_SCENARIO})
+    model = importlib.import_module("wealth").Wealth
+    request.addfinalizer(lambda: sys.modules.pop("wealth"))
+    seeds = {"rng": [7]}  # `batch_run` overwrites the grid's seed
     grid = {"n": [3, 5], "width": 2, "height": 2, "seed": [7]}
     ours = pd.DataFrame(run(*words, model=model, parameters=grid, steps=4))
     rows = mesa.batch_run(model, grid, max_steps=6, data_collection_period=1, **seeds)

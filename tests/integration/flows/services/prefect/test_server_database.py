@@ -10,7 +10,6 @@ from sqlalchemy import text
 from sqlalchemy.exc import IntegrityError
 
 
-@pytest.mark.old_python_too  # only there does freeing a cursor wait
 @pytest.mark.parametrize("refused", [{"x": None}, [{"x": None}] * 2], ids=["one", "many"])
 def test_old_error_is_collected_while_its_connection_waits_for_the_lock(tmp_path, refused):
     from quorumlab.flows.services.prefect.server_process import WaitingSqlite  # it takes seconds

@@ -10,6 +10,7 @@ from typing import Any
 import psycopg
 import pytest
 
+from quorumlab.sim_core.user_models.process import loaded_model
 from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import Program
@@ -50,6 +51,17 @@ def unpack(tmp_path, request, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with own_environment():
         yield unpacked
+
+
+@pytest.fixture
+def same_python(monkeypatch):
+    """Stand for a user whose release has run in today's Python. The archives were written in 3.11."""
+    differences = loaded_model.library_differences
+    monkeypatch.setattr(
+        loaded_model,
+        "library_differences",
+        lambda *both: differences(*(each | {"python": "any"} for each in both)),
+    )
 
 
 def restore(folder: Path, url: str) -> None:

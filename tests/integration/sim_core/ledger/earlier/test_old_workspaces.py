@@ -1,4 +1,7 @@
-"""What the releases stored opens with its original numbers, in another folder than it was written in."""
+"""What the releases stored opens with its original numbers, in another folder than it was written in.
+
+The releases ran in Python 3.11 with NumPy 2.4, so their runs are never mixed with today's.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +20,6 @@ from quorumlab.flows.recovery.reconcile import Repair, repair
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.store.client import mlflow_client
-from tests.integration.sim_core.ledger.earlier.environment import (
-    HAS_THEIR_LIBRARIES,
-    in_their_environment,
-)
 from tests.integration.sim_core.ledger.earlier.write_workspaces import (
     CLINIC,
     COMMON,
@@ -101,24 +100,16 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
     assert any(0 < steps < 24 for _, steps, _ in before)
     said = old.call("resume", "halted")
     expect_numbers(quorumlab.load("halted", workspace=old.folder).runs, runs)
-    if HAS_THEIR_LIBRARIES and not archive.startswith("ab4ed16"):
-        assert [head for *_, head in stored(old, "halted")] == [r["ledger_head"] for r in runs]
-        assert any(run["resumed_from_step"] for run in summary(old, "halted")["runs"])
-    else:
-        assert "the code that simulates halted has changed" in said
-        assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
+    assert "the code that simulates halted has changed" in said
+    assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
 
 
-@pytest.mark.nightly_except("5c4aa13-sweep-True")
+@pytest.mark.nightly_except("5c4aa13-sweep")
+@pytest.mark.usefixtures("same_python")
 @pytest.mark.parametrize(
-    ("commit", "name", "is_continued"),
-    [
-        ("ab4ed16", "sweep", False),
-        ("5c4aa13", "sweep", HAS_THEIR_LIBRARIES),
-        pytest.param("9c10224", "walk", False, marks=in_their_environment),
-    ],
+    ("commit", "name"), [("ab4ed16", "sweep"), ("5c4aa13", "sweep"), ("9c10224", "walk")]
 )
-def test_resume_adds_replicates(unpack, commit, name, is_continued):
+def test_resume_adds_replicates(unpack, commit, name):
     old = unpack(f"{commit}-sqlite")
     Path("walk.py").write_text("half an edit")
     before, runs = stored(old, name), old.expected[name]
@@ -127,7 +118,7 @@ def test_resume_adds_replicates(unpack, commit, name, is_continued):
     found = quorumlab.load(name, workspace=old.folder).runs
     assert len(found) == n_replicates * len({run["label"] for run in runs})
     expect_numbers(found[found["replicate"] < n_replicates - 1], runs)
-    assert ({*before} < {*stored(old, name)}) == is_continued
+    assert {*before}.isdisjoint(stored(old, name))
 
 
 def test_interrupted_model_of_a_user_is_not_mixed_with_new_runs(unpack):
@@ -173,11 +164,15 @@ def test_notes_and_files_in_the_mlflow_runs_of_a_release_stay(unpack, archive):
 
 
 @pytest.mark.parametrize("archive", ALL)
-@in_their_environment
+@pytest.mark.nightly
+@pytest.mark.usefixtures("same_python")
 def test_replay_agrees_with_the_stored_runs(unpack, archive):
     old = unpack(archive)
     for name, runs in old.expected.items():
-        if "halted" not in name:
+        if name == "clinic":  # since Python 3.12, `sum` rounds less
+            done = call("replay", runs[-1]["run_id"], columns=400)
+            assert (done.code, "To repeat it exactly, use" in done.out) == (1, True), done
+        elif "halted" not in name:
             said = old.call("replay", runs[-1]["run_id"])
             assert said.count(runs[-1]["ledger_head"][:12]) == 2
 
@@ -185,15 +180,17 @@ def test_replay_agrees_with_the_stored_runs(unpack, archive):
 @pytest.mark.parametrize(
     ("release", "names"), [("5c4aa13", ["shop"]), ("9c10224", ["shop", "clinic", "walk"])]
 )
-@in_their_environment
+@pytest.mark.nightly
+@pytest.mark.usefixtures("same_python")
 def test_script_of_a_stored_run_gives_its_numbers(unpack, release, names):
     old = unpack(f"{release}-sqlite")
     for name in names:
         run = old.expected[name][-1]
-        assert numbers_of_script(run) == stored_numbers(run)
+        assert numbers_of_script(run) == pytest.approx(stored_numbers(run), rel=1e-12)
 
 
-@in_their_environment
+@pytest.mark.nightly
+@pytest.mark.usefixtures("same_python")
 def test_runs_with_twin_streams_have_the_note_and_are_not_reused(unpack):
     old = unpack("9c10224-sqlite")
     before = stored(old, "clinic")

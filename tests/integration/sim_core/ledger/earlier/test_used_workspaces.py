@@ -12,7 +12,6 @@ import pytest
 import quorumlab
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.user_models.process.request import seed_of
-from tests.integration.sim_core.ledger.earlier.environment import in_their_environment
 from tests.integration.sim_core.ledger.earlier.reading import Reading, read
 from tests.integration.sim_core.ledger.earlier.used_project import (
     ARCHIVED,
@@ -98,6 +97,16 @@ def results(reading: Reading) -> Reading:
     return reading | {"runs": runs, "times": {}}
 
 
+def numbers(reading: Reading) -> Reading:
+    """Return the results of a reading without the run keys and hashes, which depend on the libraries."""
+    kept = results(reading)
+    runs, steps = (
+        {key: values for key, values in kept[part].items() if key not in ("run_id", "ledger_head")}
+        for part in ("runs", "steps")
+    )
+    return {"runs": runs, "steps": steps}
+
+
 def expect_whole(expected: dict) -> None:
     """Where a later command changed what the release showed, the earlier value may be back."""
     added_later = {"policies", *(each.name for each in WITH_AGENTS)}
@@ -132,9 +141,9 @@ def test_failure_and_quarantine_of_another_experiment_do_not_show(used):
         assert differences(read(name), results(used.expected["ended"][name][0])) == {}, name
 
 
-@in_their_environment
+@pytest.mark.nightly
 @of_each_release_on_both
-def test_only_runs_of_the_built_in_model_are_reused_under_a_new_name(used, database):
+def test_new_experiment_reuses_no_run_of_other_libraries_and_has_the_same_numbers(used, database):
     ledger = []
     if database == "postgresql":
         url = json.loads((used.folder / "ledger.json").read_text())["url"]
@@ -143,14 +152,32 @@ def test_only_runs_of_the_built_in_model_are_reused_under_a_new_name(used, datab
         (ended,) = used.expected["ended"][name]
         arguments = LAST_COMMANDS[name]._replace(name=f"{name}-again").arguments
         done = call(*arguments, *ledger, columns=400)
-        if name == "market":
-            assert "(0 reused)" in done.out, done
-        else:
-            assert f"({len(ended['runs']['run_id'])} reused)" in done.out, done
-            assert differences(read(f"{name}-again"), results(ended)) == {}, name
+        assert "(0 reused)" in done.out, done
+        assert differences(read(f"{name}-again"), numbers(ended)) == {}, name
 
 
-@in_their_environment
+@pytest.mark.nightly_except(CONTINUED)
+@pytest.mark.parametrize("release", ["cb6c1a75", CONTINUED])
+def test_users_model_of_another_python_is_refused_until_it_is_run_again(used):
+    last = used.expected["last"]
+    for command in (
+        ("resume", "stock-halted"),
+        ("resume", "stock-3", "simulation.steps=6"),
+        ("replay", last["stock-3"]["runs"]["run_id"][0]),
+    ):
+        done = call(*command, columns=400)
+        assert done.code == 2, done
+        assert re.search("3.11 -> .* own Python, .* or start again with quorumlab run", done.err)
+    assert differences(read("stock-3"), last["stock-3"]) == {}
+    said = used.call(*LAST_COMMANDS["stock-halted"].arguments)
+    expected = used.expected["resumed"]["stock-halted"]
+    assert read("stock-halted")["runs"]["sales"] == within_rounding(expected["runs"]["sales"])
+    kept = re.search(r"kept as (\S+)", said)[1]
+    assert read(kept)["steps"].items() >= last["stock-halted"]["steps"].items()
+
+
+@pytest.mark.nightly
+@pytest.mark.usefixtures("same_python")
 @pytest.mark.parametrize("release", ["cb6c1a75", CONTINUED])
 def test_extension_gives_the_numbers_of_a_longer_experiment(used, release):
     (longer,) = used.expected["ended"]["stock-6"]
@@ -195,33 +222,38 @@ def test_finished_calibration_and_search_are_not_simulated_again(used):
         assert differences(read(name), last) == {}, name
 
 
-@in_their_environment
+@pytest.mark.nightly
+@pytest.mark.usefixtures("same_python")
 @of_each_release_on_both
 def test_interrupted_experiments_go_on_from_their_checkpoints_or_start_over(used, release):
-    for name, expected in used.expected["resumed"].items():
-        said = used.call("resume", name)
-        if name != "network-halted" and release != CONTINUED:
-            assert "starts over" in said
-            metric = "sales" if name == "stock-halted" else "wealth"
-            assert read(name)["runs"][metric] == within_rounding(expected["runs"][metric])
-            continue
-        assert differences(read(name), results(expected)) == {}, name
-        summary = json.loads((used.folder / "experiments" / name / "summary.json").read_text())
-        if name == "town-halted":  # the code of its lambda names the folder that it was in
-            assert "it holds paths, and the project has moved" in str(summary["warnings"])
-        else:
-            assert 8 in [run["resumed_from_step"] for run in summary["runs"]]
+    resumed = used.expected["resumed"]
+    assert "numpy 2.4.6 -> " in used.call("resume", "network-halted")
+    assert differences(read("network-halted"), numbers(resumed["network-halted"])) == {}
+
+    said = used.call("resume", "stock-halted")
+    assert ("starts over" in said) == (release != CONTINUED)
+    expected = resumed["stock-halted"]
+    assert read("stock-halted")["runs"]["sales"] == within_rounding(expected["runs"]["sales"])
+    if release == CONTINUED:
+        assert differences(read("stock-halted"), results(expected)) == {}
+        summary = json.loads((used.folder / "experiments/stock-halted/summary.json").read_text())
+        assert 8 in [run["resumed_from_step"] for run in summary["runs"]]
+
+    if "town-halted" in resumed:
+        done = call("resume", "town-halted", columns=400)
+        assert (done.code, "mesa 3.3" in done.err, "quorumlab run" in done.err) == (2, True, True)
 
 
-@in_their_environment
+@pytest.mark.nightly
 def test_resume_brings_back_the_results_that_more_detail_erased(used):
     assert "f1" not in used.expected["last"]["coarse"]["runs"]
     found = quorumlab.load("coarse")
     assert found.state == "interrupted"
     assert "quorumlab resume coarse" in found.warnings[0]
     used.call("resume", "coarse")
-    for name in ("coarse", "detailed"):
-        assert differences(read(name), results(used.expected["ended"][name][0])) == {}, name
+    ended = used.expected["ended"]
+    assert differences(read("coarse"), numbers(ended["coarse"][0])) == {}
+    assert differences(read("detailed"), results(ended["detailed"][0])) == {}
 
 
 @pytest.mark.nightly
@@ -232,7 +264,6 @@ def test_workspace_opens_whole_after_a_killed_migration(used):
 
 
 @pytest.mark.nightly_except("c42d908e")
-@pytest.mark.old_python_too
 @of_each_release
 def test_archive_is_reproduced_and_has_the_results_of_its_workspace(
     used, release, tmp_path_factory, monkeypatch

@@ -1,23 +1,25 @@
 """Each of Mesa's examples gives the cells of a run by hand, in environments without PyArrow."""
 
 import subprocess
+import sys
 
 import pytest
 
 import quorumlab
 from tests.support.commands.projects import ran
-from tests.support.own_models.interpreters import environment_with
+from tests.support.own_models.interpreters import environment_with, python_of
 from tests.support.own_models.recording import EXAMPLES, assert_as_collected, by_hand
 from tests.support.own_models.without_ledger import SEEDS
 
 NEVER_COLLECT = ("BoidFlockers", "ConwaysGameOfLife", "MultiLevelAllianceModel")
 
 
-@pytest.fixture(scope="module", params=[("3.3", 11), ("3.5", 12)], ids=lambda each: each[0])
+@pytest.fixture(scope="module", params=["3.3", "3.5"])
 def python(request, tmp_path_factory, package_index):
-    version, minor = request.param
+    version = request.param
+    base = python_of("3.11") if version == "3.3" else sys.executable
     folder = tmp_path_factory.mktemp("mesa")
-    found = environment_with(folder, f"mesa=={version}.*", "networkx", minor=minor)
+    found = environment_with(folder, f"mesa=={version}.*", "networkx", python=base)
     subprocess.run([found, "-E", "-c", "import mesa.examples"], check=True)  # writes bytecode
     assert subprocess.run([found, "-c", "import pyarrow"], check=False).returncode
     return found

@@ -99,7 +99,6 @@ def test_data_collector_collects_from_agents_and_model(make_model: MakeModel):
     assert len(collector.get_model_vars_dataframe()) == 5
 
 
-@pytest.mark.old_python_too  # its Mesa keeps every model alive
 @pytest.mark.parametrize("with_agents", [False, True])
 def test_finished_model_is_freed(make_config: Callable[..., Any], with_agents: bool):
     model = NetworkModel(make_config())

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -18,8 +17,8 @@ from quorumlab.sim_core.errors import DataError
 from quorumlab.sim_core.runs.planning.plan import plan_runs
 from tests.support.faults.refusals import refused
 
-TOO_LONG = "x" * (5_000 if sys.version_info < (3, 14) else 300)
-"""Since Python 3.14, such a name counts as a missing file, whose path the message gives in full."""
+TOO_LONG = "x" * 300
+"""Such a name counts as a missing file, whose path the message gives in full."""
 PATHS = ["/no/such/file", "", "/", "a\0b", "\x1b[2J", TOO_LONG, "/dev/zero", "https://host/x"]
 KINDS: dict[str, tuple[str, dict[str, Any]]] = {
     "edge_list": ("topology", {}),
