@@ -3,12 +3,12 @@
 # Uses the Python of .python-version (or the interpreter PYTHON); if there is none, uv downloads one.
 set -eu
 venv=.venv
-version=$(cat .python-version)
 
 if [ "$(uname -sm)" = "Darwin x86_64" ]; then
     echo "make: Ray and Numba have no packages for Intel Macs. Use Apple silicon (without Rosetta) or Linux" >&2
     exit 3
 fi
+version=$(cat .python-version)
 uv=$(command -v uv || echo .uv/bin/uv)
 if ! "$uv" --version >/dev/null 2>&1; then
     echo "set-up 1/4: uv, which installs packages"

@@ -7,8 +7,10 @@ last messages of a killed worker.
 
 from __future__ import annotations
 
+import errno
 import logging
 import re
+import sys
 import time
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -105,6 +107,12 @@ class LogFile(RotatingFileHandler, WatchedFileHandler):
             self.handleError(record)
         else:
             super().emit(record)
+
+    def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802
+        """Print no traceback for each record on a full disk. The command names that cause itself."""
+        error = sys.exception()
+        if not (isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)):
+            super().handleError(record)
 
     def format(self, record: logging.LogRecord) -> str:
         """Format a record, with passwords in URLs masked."""

@@ -126,3 +126,13 @@ def test_experiments_of_threads_may_end_in_any_order(tmp_path: Path) -> None:
         LOG.info("still written")
     assert "still written" in (tmp_path / "b/quorumlab.log").read_text()
     assert (ROOT.level, ROOT.propagate, ROOT.handlers) == before
+
+
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs a device that is always full")
+def test_full_disk_prints_no_traceback(capsys, monkeypatch):
+    monkeypatch.setattr(logging, "raiseExceptions", True)
+    file = logs.LogFile("/dev/full")
+    file.handle(logging.makeLogRecord({"msg": "a run has ended"}))
+    assert capsys.readouterr().err == ""
+    with pytest.raises(OSError, match="No space"):
+        file.close()
