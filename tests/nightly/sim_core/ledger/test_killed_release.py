@@ -20,6 +20,7 @@ from tests.support.docs.pages import ROOT
 from tests.support.own_models.interpreters import python_of
 
 RELEASE = "17ed33e2"
+MAIN = "from quorumlab.flows.cli.main import main; main()"
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +37,7 @@ def release(tmp_path_factory):
 
     def run(*arguments, fault=""):
         variables = os.environ | {"PYTHONPATH": path, "QUORUMLAB_FAULT": fault}
-        command = [sys.executable, "-P", "-m", "quorumlab", *arguments]
+        command = [sys.executable, "-P", "-c", MAIN, *arguments]
         return subprocess.run(command, env=variables, check=False).returncode
 
     return run
@@ -60,7 +61,7 @@ def kill_and_resume(release, name, *options):
     assert 8 in [run["resumed_from_step"] for run in summary["runs"]]
     assert "ledger verified" in call("verify", name, columns=400).out
     results = quorumlab.load(name)
-    assert name == "network-halted" or "stamp" not in summary["config"], "today's code began it"
+    assert getattr(results.config, "stamp", 0) == 0, "today's code has begun it"
     return results
 
 
