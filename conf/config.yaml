@@ -30,6 +30,9 @@ points: {}
 # What the study measures; see docs/guides/metrics.md. By default, quorumlab chooses.
 # outcomes: {peak: "max(ill)", rate: dead / size}
 
+# The columns that identify a row, if a run returns a table of conditions.
+# within: [rule, load]
+
 # What the study shows; see docs/guides/figures.md. By default, quorumlab chooses.
 # figures: {peaks: {x: beta, y: peak, color: size}}
 # titles: {beta: Infection rate, peak: Most cases at once}

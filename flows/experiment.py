@@ -38,7 +38,7 @@ from quorumlab.flows.stored.lost_tables import restore_lost_tables
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.extensions import has_lost_results, set_extension_aside
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -238,7 +238,7 @@ def expect_finished(outcome: Outcome) -> Outcome:
 
 def _why_unfinished(outcome: Outcome) -> str:
     counts = outcome.counts
-    records = outcome.results.records
+    records = whole_runs(outcome.results.records)
     parts = [f"{counts[s]} {s}" for s in (State.FAILED, State.QUARANTINED) if counts[s]]
     is_damaged = any(is_damage(r.state, r.error) for r in records)
     advice = f"To {'restore a quarantined' if is_damaged else 'repeat a failed'} run: quorumlab replay RUN"

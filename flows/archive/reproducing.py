@@ -56,6 +56,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.conclusion import stored_findings, stored_results
 from quorumlab.sim_core.results.outcomes.named import results_with_two_lengths
+from quorumlab.sim_core.results.records.record import whole_runs
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.same_run import Agreement
@@ -165,7 +166,7 @@ def _redraw_figures(
     place = Path(REDRAWN, experiment.name)
     findings, results = stored_findings(ledger, experiment)
     source = source_of(findings, results, ledger, config, partial(steps_in_parts, ledger))
-    counts = len(source.finished), len(source.runs)
+    counts = len(whole_runs(source.finished)), len(whole_runs(source.runs))
     origin = origin_of(experiment, config, ledger.workspace, counts).in_a_line
     figures = draw_figures(config, source, experiment.name, ledger.workspace, origin)
     figures.write(place.absolute())

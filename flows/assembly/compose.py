@@ -220,7 +220,7 @@ def _with_baseline(config: ExperimentConfig, study: StudyPoints) -> ExperimentCo
         ConfigurationError: the baseline is neither a label nor a named point of the study.
     """
     baseline = config.comparison.baseline
-    if baseline is None or not study.points:
+    if baseline is None or not study.points or config.row_columns:  # only runs show the rows
         return config
     baseline = study.aliases.get(baseline, baseline)
     labels = [point.label for point in study.points]

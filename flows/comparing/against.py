@@ -21,7 +21,7 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.results.outcomes.expressions import expect_named
-from quorumlab.sim_core.results.records.record import metric_names
+from quorumlab.sim_core.results.records.record import metric_names, whole_runs
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.points.slices import Where, in_words
@@ -117,7 +117,9 @@ def compare_against(
                 ledger.workspace,
                 (sum(r.state == State.FINISHED for r in runs), len(runs)),
             )
-            for e, runs in zip(experiments, (changes.before, results.records), strict=True)
+            for e, runs in zip(
+                experiments, map(whole_runs, (changes.before, results.records)), strict=True
+            )
         ]
         page = ReportData(
             f"{new} against {old}", origins, results.labels, results.records, findings

@@ -30,7 +30,12 @@ from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.named import shared_outcomes
-from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, records_where
+from quorumlab.sim_core.results.records.record import (
+    PointOrigin,
+    RunRecord,
+    records_where,
+    whole_runs,
+)
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
@@ -119,7 +124,8 @@ def compare_experiments(
         results = results_by_name[name]
         seed = configs[name].experiment.seed
         versions = tuple(model_versions(ledger, name))
-        counts = sum(r.state == "finished" for r in results.records), len(results.records)
+        simulated = whole_runs(results.records)
+        counts = sum(r.state == "finished" for r in simulated), len(simulated)
         origins.append(origin_of(experiment, configs[name], ledger.workspace, counts, versions))
         metadata.append(
             {"name": name, "model_versions": versions, "seed": seed, "points": results.labels}

@@ -24,7 +24,11 @@ from quorumlab.flows.assembly.compose import compose_experiment, compose_optimis
 from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.environment import Output
 from quorumlab.flows.launching.launch import launch_study
-from quorumlab.flows.python.arguments.overrides import Arguments, outcome_overrides
+from quorumlab.flows.python.arguments.overrides import (
+    Arguments,
+    outcome_overrides,
+    within_overrides,
+)
 from quorumlab.flows.python.callers_environment import borrowed_environment
 from quorumlab.flows.python.notebook.kernel import brief_errors, is_in_kernel
 from quorumlab.flows.python.notebook.progress import NotebookProgress
@@ -67,6 +71,7 @@ def run(
     parameters: Mapping[str, Any] | list[Mapping[str, Any]] | pd.DataFrame | None = None,
     intervention: Mapping[str, Any] | None = None,
     outcomes: Mapping[str, str] | None = None,
+    within: str | Sequence[str] | None = None,
     replicates: int | None = None,
     steps: int | None = None,
     name: str | None = None,
@@ -106,6 +111,8 @@ def run(
             name, such as `{"peak": "max(queue)"}`. Each value is an expression, a numeric
             parameter, or an arithmetic formula of these. By default, quorumlab chooses the
             outcomes.
+        within: The columns that identify a row of the table that the model returns, such as
+            `["rule", "load"]`. They become factors, and each row counts as a point.
         replicates: The number of runs of each point, each with a different seed. The default is 30,
             or one run if the model draws no random numbers.
         steps: The number of steps of each run, for a model that advances in steps.
@@ -146,7 +153,7 @@ def run(
         [1, 2, 3]
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
-    overrides = (*overrides, *outcome_overrides(outcomes))
+    overrides = (*overrides, *outcome_overrides(outcomes), *within_overrides(within))
     arguments = Arguments(
         overrides, model, parameters, settings, workspace, orchestrator, intervention
     )

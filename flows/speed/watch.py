@@ -40,7 +40,7 @@ from quorumlab.sim_core.inference.changes.speed import ALPHA, Verdict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -125,7 +125,7 @@ def with_speed(
         has_new_budget = requested != readable_config(last).comparison.timing_seconds
         if not changed and not (has_new_budget and night.speed_held):
             return night
-        records = collect_results(ledger, night.name, with_series=False).records
+        records = whole_runs(collect_results(ledger, night.name, with_series=False).records)
         references = {
             label: ledger.experiment(night.speed_held.get(label, last.name)) or last
             for label in {run.label for run in records}

@@ -30,7 +30,9 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.stages.name import NamedPlan
 
 DRAWING = {
-    **dict.fromkeys(("figures", "titles", "outcomes", "comparison", "output", "metrics"), True),
+    **dict.fromkeys(
+        ("figures", "titles", "outcomes", "comparison", "output", "metrics", "within"), True
+    ),
     "experiment": {"title"},
 }
 """The settings that say how results are shown."""

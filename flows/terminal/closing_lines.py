@@ -16,7 +16,7 @@ from quorumlab.flows.services.prefect.server import is_temporary
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.results.records.record import metric_names, settings_by_label
+from quorumlab.sim_core.results.records.record import metric_names, settings_by_label, whole_runs
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import factor_names, full_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
@@ -75,7 +75,7 @@ def closing_lines(outcome: Outcome) -> list[str]:
     ):  # the answer for a sweep covers all metrics
         more = counted(n_more, "more metric")
         lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
-    executions = [outcome.effort.on(record.run_id) for record in records]
+    executions = [outcome.effort.on(record.run_id) for record in whole_runs(records)]
     if shared := sum(execution.steps_shared for execution in executions):
         simulated = sum(execution.steps_executed for execution in executions)
         lines.append(

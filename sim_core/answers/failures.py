@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.text.causes import cause_of, last_printed_error
 from quorumlab.sim_core.text.messages import counted, shortened, without_logins
 
@@ -21,6 +21,7 @@ def failures_of(records: Sequence[RunRecord], *, in_full: bool = False) -> list[
     With `in_full`, the remaining lines of that run's error follow, such as the failing line of the
     model.
     """
+    records = whole_runs(records)
     by_cause: dict[tuple[str, str], list[RunRecord]] = {}
     for run in records:
         if run.error:

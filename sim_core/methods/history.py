@@ -65,6 +65,10 @@ class History:
     ) -> None:
         """Without `results`, the runs are read when they are first needed."""
         self.ledger = ledger
+        if results is not None and results.point_descriptions is not experiment.points:
+            # A slice has fewer points than the experiment, and `within` makes more.
+            stored = experiment.model_dump(exclude={"points"})
+            experiment = Experiment(**stored, points=results.point_descriptions)
         self.experiment = experiment
         self._given = results
         self.name = experiment.name
@@ -112,10 +116,7 @@ class History:
         """Return the history of the points in a slice. See `ExperimentResults.within`."""
         if not where:
             return self
-        results = self.results.within(where)
-        stored = self.experiment.model_dump()
-        stored["points"] = results.point_descriptions
-        return History(self.ledger, Experiment(**stored), results)
+        return History(self.ledger, self.experiment, self.results.within(where))
 
     def records_of(self, replicates: range) -> list[RunRecord]:
         """Return the runs of some replicates, without reading the others."""

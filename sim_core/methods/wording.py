@@ -38,6 +38,9 @@ def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
                 ", and replicates with the same number shared their seed (common random numbers)"
             )
         yield f"{text}. Their seeds were derived from the seed {config.experiment.seed}{shared}."
+    if config.row_columns:
+        columns = joined(config.row_columns)
+        yield f"Each run gave results for several values of {columns}, which were compared in pairs."
     yield from map(as_limitation, limitations(records))
 
 

@@ -20,7 +20,8 @@ From the ledger to the tables
 
 1. `results.collect_results` is the entry point. `stored_runs` creates a `RunRecord` for each run
    (`records/`), with the expressions and the outcomes that the user has named (`outcomes/`). These are
-   computed from the runs' `series/` and `tables/`.
+   computed from the runs' `series/` and `tables/`. With the setting `within`, each row of a run's
+   table first becomes a record of a point of its own (`tables/rows.py`).
 2. `means/` computes the mean of each point, with its interval. `events` has the exact intervals of
    shares.
 3. If the user has named no outcome, the study's method calls `ExperimentResults.with_outcomes`, which

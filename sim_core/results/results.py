@@ -170,4 +170,19 @@ def collect_results(
         with_series=with_series,
         outcomes=outcomes,
     )
-    return ExperimentResults(records, points, ledger)
+    return ExperimentResults(records, _points_of_rows(points, records) or points, ledger)
+
+
+def _points_of_rows(
+    points: Sequence[Mapping[str, Any]], records: Sequence[RunRecord]
+) -> list[dict[str, Any]]:
+    """Return the descriptions of the points that `within` has made from the stored ones, if any."""
+    described = []
+    for row in {record.label: record for record in records if record.whole}.values():
+        assert row.whole is not None
+        point = {**points[row.whole.point_index], "label": row.label, "values": row.point}
+        point["settings"] = point["settings"] | {"parameters": row.config["parameters"]}
+        if row.origin.coordinates:
+            point["coordinates"] = row.origin.coordinates.model_dump(mode="json")
+        described.append(point)
+    return described

@@ -36,6 +36,7 @@ from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, St
 from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.results.series.stored_series import with_courses
+from quorumlab.sim_core.results.tables.conditions import without_conditions
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
@@ -56,6 +57,7 @@ from quorumlab.sim_core.settings.metrics.names import COST, PREFIX, RESOURCES, u
 from quorumlab.sim_core.settings.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.settings.outcomes import definitions_in
 from quorumlab.sim_core.settings.titles import SECTION as TITLES
+from quorumlab.sim_core.settings.within import SECTION as WITHIN
 from quorumlab.sim_core.text.doubts import Doubt
 
 ROWS_AT_ONCE = 1_000
@@ -79,7 +81,8 @@ def run_records(
     """Return the runs of an experiment in order of point and replicate.
 
     The runs have the expressions that the experiment's settings name, the expressions among
-    `metrics`, and `length` if a run stopped early. Each metric has the same unit in all runs.
+    `metrics`, and `length` if a run stopped early. Each metric has the same unit in all runs. With the
+    setting `within`, each row of a run's table has a record of its own (`tables/rows.py`).
 
     Args:
         ledger: The ledger that holds the experiment.
@@ -129,7 +132,7 @@ def run_records(
         part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
         counts = ledger.row_counts({row.id: row.timed_steps for row in part})
         records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
-    records = with_all_states(records)
+    records = _with_tables_read(ledger, experiment, with_all_states(records))
     # A cost may have outcomes as its parts, and later outcomes may use the cost.
     n_early = _n_before_cost(defined) if weights else len(defined)
     early = dict(list(defined.items())[:n_early])
@@ -151,12 +154,25 @@ def run_records(
     return _with_infinities(records)
 
 
+def _with_tables_read(
+    ledger: Ledger, experiment: Experiment, records: list[RunRecord]
+) -> list[RunRecord]:
+    """Return a record for each row if the study says what identifies one, or else for each run."""
+    if not _is_set(experiment, WITHIN):
+        return without_conditions(records)
+    from quorumlab.sim_core.results.tables.rows import as_rows  # imports pandas
+
+    return as_rows(ledger.workspace, records, experiment.config[WITHIN])
+
+
+def _is_set(experiment: Experiment, key: str) -> bool:
+    """Return whether a study has one of quorumlab's settings, whose name a plug-in may use too."""
+    config = experiment.config
+    return bool(config.get(key)) and key not in stored_model(config["model"]).settings.model_fields
+
+
 def _own_section(experiment: Experiment, key: str) -> dict[str, Any]:
-    """Return a section of the settings, unless a plug-in has a setting of that name."""
-    section = experiment.config.get(key)
-    if not section or key in stored_model(experiment.config["model"]).settings.model_fields:
-        return {}
-    return dict(section)
+    return dict(experiment.config[key]) if _is_set(experiment, key) else {}
 
 
 def _n_before_cost(outcomes: Mapping[str, Definition]) -> int:

@@ -32,6 +32,8 @@ from quorumlab.sim_core.settings.titles import SECTION as TITLES
 from quorumlab.sim_core.settings.titles import Titles
 from quorumlab.sim_core.settings.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.settings.validation import ValidationConfig
+from quorumlab.sim_core.settings.within import SECTION as WITHIN
+from quorumlab.sim_core.settings.within import Within
 from quorumlab.sim_core.text.messages import describe_validation
 
 NO_RAY_CLIENT = (
@@ -413,6 +415,15 @@ class ExperimentConfig(ModelSettings):
     """The words that figures and tables show for factors, their values and results, such as
     `{beta: Infection rate, rule=fifo: First come}`."""
 
+    within: Within = Field((), exclude_if=operator.not_)
+    """The columns that identify a row of the table that a run returns, such as `[rule, load]`. They
+    become factors, each row counts as a point, and the rows of one run are paired."""
+
+    @property
+    def row_columns(self) -> tuple[str, ...]:
+        """The setting `within`. A plug-in may have a setting of that name."""
+        return () if WITHIN in self.settings.model_fields else self.within
+
     @property
     def named_titles(self) -> Mapping[str, str]:
         """The setting `titles`. A plug-in may have a setting of that name."""
@@ -488,7 +499,8 @@ def experiment_with(settings: type[ModelSettings]) -> type[ExperimentConfig]:
         ConfigurationError: the model uses a key that every experiment has.
     """
     common = {*ExperimentConfig.model_fields, "settings", "points", "choices"}
-    common -= {OUTCOMES, FIGURES, TITLES}  # plug-ins could use these names before quorumlab did
+    # Plug-ins could use these names before quorumlab did.
+    common -= {OUTCOMES, FIGURES, TITLES, WITHIN}
     taken = sorted((settings.model_fields.keys() - ModelSettings.model_fields.keys()) & common)
     if taken:
         raise ConfigurationError(

@@ -41,6 +41,7 @@ from quorumlab.sim_core.user_models.binding.trials.intervention import (
 )
 from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.binding.trials.reporters import expect_working
+from quorumlab.sim_core.user_models.binding.trials.rows import expect_identified_rows
 from quorumlab.sim_core.user_models.parameters.checks import expect_usable
 from quorumlab.sim_core.user_models.parameters.given import LITERAL, given_parameters, missing
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
@@ -150,6 +151,7 @@ class ExternalBinder(Binder):
         expect_stepped(found, loaded)
         found = with_states(found, loaded, values, self._trials)
         expect_unambiguous(found, loaded, values, self._trials)
+        expect_identified_rows(found, loaded, values, self._trials)
         return values | {
             **_findings(found, values),
             "stamp": STAMP,

@@ -18,7 +18,7 @@ from quorumlab.sim_core.answers.point_tables import with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import UNFINISHED
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
@@ -77,7 +77,9 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
     if outcome.effort.executor:
         count += f". Simulated by {outcome.effort.executor}"
     parts = [f"# {name}", f"{count}.", findings_markdown, *_further_figures(outcome)]
-    if lost := [record for record in outcome.results.records if record.state != "finished"]:
+    if lost := [
+        record for record in whole_runs(outcome.results.records) if record.state != "finished"
+    ]:
         text = "\n".join(["# Runs without a result", *_problems(lost[:MAX_PROBLEMS])])
         keep_for_programs("problems", text, "Runs that did not finish")
         parts += _failures(outcome.results.records)

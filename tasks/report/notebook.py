@@ -6,7 +6,7 @@ import base64
 from collections.abc import Sequence
 
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.report.templates import template
 
@@ -22,6 +22,7 @@ def notebook_view(name: str, records: Sequence[RunRecord], found: Findings, svg:
         found: The findings to show.
         svg: The answer's chart as SVG, if there is one.
     """
+    records = whole_runs(records)
     tables = found.overview()[1 if found.glance else 0 :]
     return template("notebook").render(
         name=name,

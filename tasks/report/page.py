@@ -34,7 +34,7 @@ from quorumlab.sim_core.figures.charts.browser import vega_script
 from quorumlab.sim_core.inference.factors import point_results
 from quorumlab.sim_core.inference.significance.power import POWER
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -102,7 +102,8 @@ def report_data(
         found: The findings of the study.
     """
     records = results.records
-    counts = sum(record.state == State.FINISHED for record in records), len(records)
+    runs = whole_runs(records)
+    counts = sum(run.state == State.FINISHED for run in runs), len(runs)
     origin = origin_of(experiment, config, workspace, counts)
     methods = methods_of(found, records, config, origin)
     command = shell.join(["quorumlab", "plot", experiment.name])

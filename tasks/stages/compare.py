@@ -22,7 +22,6 @@ def compare_points(session: Session, outcome: Outcome, search: object = None) ->
     with session.stage("compare", "analysing the results"):
         experiment = session.experiment()  # read it again: another command may have changed it
         experiment.state = outcome.state
-        experiment.points = outcome.results.point_descriptions
         method = method_of(session.config)
         results = method.with_outcomes(outcome.results)
         conclusion = findings_of(method, History(session.ledger, experiment, results))

@@ -48,6 +48,10 @@ def plan_experiment(
     """
     if known is not None:
         return known
+    if config.row_columns:
+        from quorumlab.sim_core.results.tables.within_checks import expect_plain_sweep  # NumPy
+
+        expect_plain_sweep(config)
     plan = first_plan(config, points)
     expect_whole_runs(config, plan.points)
     for runs in plan.runs.by_point:
@@ -86,6 +90,8 @@ def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
             key="figures",
         )
     expect_functions(config)
+    if config.row_columns:  # only the runs show the values of those factors
+        return
     origins = [PointOrigin(point.parts, point.derived, point.coordinates) for point in plan.points]
     points = points_from(plan.labels, plan.values, origins, [{}] * len(origins))
     expect_drawable(figures_of(config), points, _settings_by_label(plan))
@@ -95,7 +101,9 @@ def early_title_doubts(config: ExperimentConfig, plan: Plan) -> list[Doubt]:
     """Return the warnings about a study's titles that need no runs."""
     from quorumlab.sim_core.answers.title_checks import has_titles, title_doubts
 
-    return title_doubts(config, _settings_by_label(plan), None) if has_titles(config) else []
+    if config.row_columns or not has_titles(config):
+        return []
+    return title_doubts(config, _settings_by_label(plan), None)
 
 
 def _settings_by_label(plan: Plan) -> dict[str, dict[str, Any]]:

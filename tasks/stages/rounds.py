@@ -27,6 +27,7 @@ from quorumlab.sim_core.results.outcomes.formulas import uses_length
 from quorumlab.sim_core.results.outcomes.named import expect_outcomes
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.stored_runs import run_records
+from quorumlab.sim_core.results.tables.within_checks import expect_compared_rows, expect_rows
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metric_settings import named_metrics
@@ -56,6 +57,7 @@ def expect_no_misspelt_metric(session: Session) -> None:
         with_series=False,
         rows=ledger.runs_of(session.name, begun_only=True),
     )
+    expect_rows(records)
     expect_outcomes(ledger, records, is_complete=False)
     known = metric_names(records)
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
@@ -140,6 +142,9 @@ def _check_named_metrics(session: Session, so_far: History) -> None:
 
     The metrics of a user's model are not known until some runs have results.
     """
+    if session.config.row_columns:
+        expect_rows(so_far.records)
+        expect_compared_rows(session.config, so_far.records)
     if session.config.named_outcomes:
         expect_outcomes(session.ledger, so_far.records)
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():

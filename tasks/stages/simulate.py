@@ -208,9 +208,9 @@ class _Dispatcher:
         """Whether the number of rounds is unknown in advance, because it depends on the results."""
         self._trusts: dict[str, Trust] = {}
         self._seeds = SeedWatch(session)
-        self._has_unseen_metrics = bool(session.config.named_outcomes) or any(
-            named_metrics(session.config.model_dump(mode="json")).values()
-        )
+        self._has_unseen_metrics = bool(
+            session.config.named_outcomes or session.config.row_columns
+        ) or any(named_metrics(session.config.model_dump(mode="json")).values())
 
     def execute(
         self,

@@ -88,6 +88,7 @@ class Arguments:
             "outcomes",
             "figures",
             "titles",
+            "within",
         }
         keys = [*map(key_of, self.overrides), *map(str, factors)]
         if self.intervention is None and "intervention.step" not in keys:
@@ -234,6 +235,20 @@ class Arguments:
         }
         workspace = chosen_workspace(self.workspace or values.get("workspace"))
         return Place(workspace, str(self.settings["name"] or values.get(KEYS["name"], "")))
+
+
+def within_overrides(within: str | Sequence[str] | None) -> list[str]:
+    """Return the override that names the columns which identify a row.
+
+    Raises:
+        ConfigurationError: The argument is neither a string nor a list of strings.
+    """
+    if within is None:
+        return []
+    names = [within] if isinstance(within, str) else within
+    if not isinstance(names, Sequence) or not all(isinstance(name, str) for name in names):
+        raise ConfigurationError('within: expected names of columns, such as ["rule", "load"]')
+    return [f"within=[{','.join(map(quoted, names))}]"]
 
 
 def outcome_overrides(outcomes: Mapping[str, str] | None) -> list[str]:

@@ -9,7 +9,7 @@ from warnings import warn
 
 from quorumlab.sim_core.built_in.adapter.sources import Source, top_sources
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.text.messages import expect_known
@@ -76,7 +76,7 @@ class RunData:
         columns, points = (
             [names] if isinstance(names, str) else names for names in (columns, points)
         )
-        expect_known("point", points or (), self._results.labels)
+        expect_known("point", points or (), self._labels_of_runs())
         tables = RunTables(self.folder.parents[1], self._results.records, name)
         n_without_table = sum(points is None or run.label in points for run in tables.lacking)
         if n_without_table:
@@ -118,6 +118,10 @@ class RunData:
         run = self._run(run_id)
         files = RunFiles(self.folder.parents[1])
         return files.in_state(run.state, run_id, run.horizon, run.stored.attempt, run.error)
+
+    def _labels_of_runs(self) -> list[str]:
+        """Return the labels of the simulated points. With `within`, those of the rows are longer."""
+        return list(dict.fromkeys(run.label for run in whole_runs(self._results.records)))
 
     def _run(self, run_id: str) -> RunRecord:
         runs = {record.run_id: record for record in self._results.records}

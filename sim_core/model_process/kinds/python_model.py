@@ -282,7 +282,12 @@ class PythonModel:
                 return
             if task == "short_run":
                 (last,) = deque(self._run(adapter, given, request), maxlen=1)
-                yield {"done": True, "found": dict.fromkeys(last["metrics"])}
+                yield {
+                    "done": True,
+                    "found": dict.fromkeys(last["metrics"]),
+                    "records": last.get("records", {}),
+                    "empty_tables": last.get("empty_tables", []),
+                }
                 return
             if task == "reporters":
                 yield {"done": True, "found": self._state_with_reporters(adapter, given, request)}

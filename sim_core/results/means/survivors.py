@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -34,9 +34,10 @@ def on_lost_runs(records: Sequence[RunRecord]) -> Iterator[Doubt]:
     """Yield a warning that names the points without a mean, if there are any."""
     lost = lost_runs(records)
     if lost:
+        runs = whole_runs(records)
         yield Doubt(
             "lost-runs",
-            f"{lost.total():,} of {len(records):,} runs have failed or are quarantined, so there "
+            f"{lost_runs(runs).total():,} of {len(runs):,} runs have failed or are quarantined, so there "
             "are no means for {subjects}",
             tuple(lost),
             "The table `runs` has the errors, and the results of the other runs.",

@@ -100,7 +100,7 @@ def _with_plain_expressions(
         others = [thresholds[text].metric if text in thresholds else text for text in wanted]
         return _with_thresholds(with_expressions(ledger, records, others), thresholds)
     ended = [record for record in records if record.metrics]
-    stored = stored_series(ledger, ended)
+    stored = stored_series(ledger, ended, with_columns=True)
     expressions = {
         text: replace(parsed, series=stored[parsed.series], clock=stored.get(parsed.clock or ""))
         for text in wanted
@@ -122,7 +122,7 @@ def _with_plain_expressions(
         for name in (expression.series, expression.clock)
         if name
     }
-    needed = None if needs_all else used
+    needed = {*stored.values()} if needs_all else used
     read = ((run, {}) for run in ended) if needed == set() else series_of(ledger, ended, needed)
     columns = MetricColumns()
     values: dict[int, RunMetrics] = {}
@@ -224,7 +224,7 @@ def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str |
     threshold = parse_threshold(name)
     if threshold is not None:
         name = threshold.metric
-    stored = stored_series(ledger, records)
+    stored = stored_series(ledger, records, with_columns=True)
     expression = parse_expression(name, stored)
     return (
         name
@@ -272,7 +272,14 @@ def expect_named(
         if (formula := arithmetic_in(name)) is not None:
             results = [name for name in formula.operands if not is_numeric_setting(records, name)]
             expect_named(ledger, with_expressions(ledger, records, results), results, key)
-        stored = stored_series(ledger, records)
+        if name in records[0].meanings.columns:
+            raise ConfigurationError(
+                f"{name} has a value for each row of a table whose rows are not steps in time",
+                key=key,
+                advice="Name the columns that identify a row with within=[COLUMN,...], and ask for "
+                f"another column. Or reduce the rows to one number, as in mean({name})",
+            )
+        stored = stored_series(ledger, records, with_columns=True)
         expression = parse_expression(name, stored)
         if expression is not None:
             expect_known(

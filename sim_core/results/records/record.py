@@ -145,6 +145,8 @@ class RunRecord:
 
     stored: Stored = field(default=NOT_STORED, repr=False)
     timing: Timing = field(default=NOT_TIMED, repr=False, compare=False)
+    whole: RunRecord | None = field(default=None, repr=False, compare=False)
+    """The run as it was simulated, if this record is one row of its table; see `tables/rows.py`."""
 
     @property
     def last_held(self) -> int:
@@ -188,6 +190,14 @@ def _read_warnings(stored: str) -> tuple[Caveats, dict[str, Any]]:
     """Parse the JSON of a run's warnings into caveats, and the details that hold their messages."""
     of_model = tuple(map(from_stored, json.loads(stored)))
     return Caveats(of_model), {"warnings": list(map(str, of_model))}
+
+
+def whole_runs(records: Sequence[RunRecord]) -> Sequence[RunRecord]:
+    """Return each simulated run once, also if `within` has made a record of each of its rows."""
+    if not any(record.whole for record in records):
+        return records
+    runs = (record.whole or record for record in records)
+    return list({(run.label, run.number): run for run in runs}.values())
 
 
 def settings_by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:

@@ -46,7 +46,7 @@ MAX_WITH_COURSES = 60
 def series_of(
     ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
 ) -> Iterator[tuple[RunRecord, Series]]:
-    """Yield each run of one experiment with the series in `names`, or with all its series."""
+    """Yield each run of one experiment with the series in `names`, or with all its courses in time."""
     n_values = max((max(run.stored.ledger_rows, run.steps) for run in records), default=0)
     n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // max(n_values, 1)))
     for first in range(0, len(records), n_runs):
@@ -74,13 +74,20 @@ def series_of(
         for record in part:
             series = with_zero_counts(series_by_run.get(record.number, {}), record.details)
             selected = {
-                name: values for name, values in series.items() if names is None or name in names
+                name: values
+                for name, values in series.items()
+                if (name not in record.meanings.columns if names is None else name in names)
             }
             yield record, converted_series(selected, record.stored.scales)
 
 
-def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str]:
-    """Return the stored name of each series of one experiment, by the name that users write."""
+def stored_series(
+    ledger: Ledger, records: Sequence[RunRecord], *, with_columns: bool = False
+) -> dict[str, str]:
+    """Return the stored name of each series of one experiment, by the name that users write.
+
+    `with_columns` adds those that are no courses in time (`Meanings.columns`).
+    """
     if not records:
         return {}
     table = OwnEntries.of(stored_model(records[0].config["model"])).step_metrics(
@@ -91,7 +98,8 @@ def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str
         names += sorted(count_names(records).difference(names))
     else:
         names = list(table.columns.drop(["run", "step"]))
-    return under_own_names({name: name for name in names}, taken=())
+    hidden = frozenset() if with_columns else records[0].meanings.columns
+    return under_own_names({name: name for name in names if name not in hidden}, taken=())
 
 
 def length_of(record: RunRecord, series: Series) -> int:

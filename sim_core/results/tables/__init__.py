@@ -1,4 +1,5 @@
 """The tables that runs have recorded, such as that of their agents.
 
-`run_tables` reads them, and `table_metrics` computes a number for each run from them.
+`run_tables` reads them, and `table_metrics` computes a number for each run from them. `rows` makes a
+point of each row, and `conditions` keeps other such rows from being read as steps in time.
 """

@@ -15,7 +15,7 @@ import pyarrow.parquet as pq
 
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.results.frame import Frame
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
@@ -69,7 +69,7 @@ class RunTables:
         self.empty: list[RunRecord] = []
         """Runs that returned an empty list instead of the table."""
         files = RunFiles(workspace)
-        for run in (record for record in records if record.state == State.FINISHED):
+        for run in (record for record in whole_runs(records) if record.state == State.FINISHED):
             run_tables = descriptions(run.details)
             if name in run_tables:
                 final = name.removesuffix("agents") + FINAL_AGENTS

@@ -183,7 +183,7 @@ def plan_runs(
     if (tradeoff := config.comparison.tradeoff) is not None:
         expect_metrics(config, "comparison.tradeoff", [tradeoff.cost, tradeoff.effect])
     labels = tuple(point.label for point in points)
-    if config.comparison.baseline is not None:
+    if config.comparison.baseline is not None and not config.row_columns:  # runs show the rows
         expect_known("point", [config.comparison.baseline], labels, "comparison.baseline")
     for point in points:  # a point from a form in Prefect must not choose where files go
         if str(point.settings.get("workspace", config.workspace)) != str(config.workspace):
@@ -231,7 +231,7 @@ def _check_slice(
 ) -> None:
     where = config.comparison.where
     key = "comparison.where"
-    if not where:
+    if not where or config.row_columns:
         return
     if not config.can_be_sliced:
         raise ConfigurationError(f"{NO_SLICES}. Leave it out", key=key)

@@ -100,6 +100,8 @@ class Meanings:
     """The setting `titles`, which also names factors and their values."""
     reports_length: bool = True
     """Whether a metric `length` would be the model's own, and not the steps that quorumlab counts."""
+    columns: frozenset[str] = frozenset()
+    """The series whose values are the rows of a table of conditions, and not steps in time."""
 
     def of(self, name: str) -> Metric:
         """Return a metric's description. An undeclared one has no preferred direction.
@@ -274,6 +276,7 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
         defined=next((each.defined for each in distinct if each.defined), {}),
         is_described_by_user=any(each.is_described_by_user for each in distinct),
         titles={key: title for each in reversed(distinct) for key, title in each.titles.items()},
+        columns=frozenset().union(*(each.columns for each in distinct)),
     )
 
 

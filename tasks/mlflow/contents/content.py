@@ -24,7 +24,7 @@ from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.run_row import ENDED, State
@@ -96,8 +96,11 @@ class Content:
 
         It does not change when replicates are added or labels change.
         """
-        key = "" if self.kind == "experiment" else self.records[0].run_id[:24]
-        return f"{self.kind} {key}".strip()
+        if self.kind == "experiment":
+            return self.kind
+        first = self.records[0]
+        row = f" {content_hash_in_parts([for_json(first.point)])[:12]}" if first.whole else ""
+        return f"{self.kind} {first.run_id[:24]}{row}"
 
     @cached_property
     def digest(self) -> str:
@@ -124,7 +127,9 @@ class Content:
     @property
     def end_ms(self) -> int:
         """An end time chosen so that MLflow's duration is the total wall time of the replicates."""
-        return self.start_ms + math.ceil(1e3 * sum(r.stored.wall_seconds for r in self.records))
+        return self.start_ms + math.ceil(
+            1e3 * sum(r.stored.wall_seconds for r in whole_runs(self.records))
+        )
 
 
 def _start_ms(records: Sequence[RunRecord]) -> int:
@@ -195,7 +200,7 @@ def contents_of(
             params=params[index],
             metrics=flat_intervals(results.points[index], keys),
             tags=settings[index].tags
-            | _source_tags(experiment, source_of(experiment.points[index]["settings"])),
+            | _source_tags(experiment, source_of(results.point_descriptions[index]["settings"])),
             parent=WHOLE,
             curves=partial(point_curves.values, records[0].label, records),
             texts=partial(tables.texts, records[0].label),

@@ -12,7 +12,7 @@ from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.means.survivors import LOST
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.records.units import UNITS, common_units
 from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
@@ -123,7 +123,7 @@ class Tally:
         point.is_published &= row.published and row.has_result
         self._state_of[row.run_key] = row.state
 
-    def _records(self, rows: Sequence[RunRow]) -> list[RunRecord]:
+    def _records(self, rows: Sequence[RunRow]) -> Sequence[RunRecord]:
         if not rows:
             return []
         experiment = find_experiment(self.ledger, self.name)
@@ -131,7 +131,7 @@ class Tally:
             if row.has_result:
                 self._with_units.setdefault(repr(row.details.get(UNITS)), row)
         declared = from_json(experiment.metrics or {})
-        return run_records(
+        records = run_records(
             self.ledger,
             self.name,
             [point["label"] for point in experiment.points],
@@ -140,3 +140,4 @@ class Tally:
             with_series=False,
             rows=rows,
         )
+        return whole_runs(records)

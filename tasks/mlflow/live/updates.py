@@ -156,7 +156,9 @@ class LiveUpdates:
                 update = Update(
                     name=session.name,
                     tracking=session.config.tracking,
-                    has_means=method_of(session.config).traits.is_sample,
+                    # With `within`, the points are known only when the runs have been read.
+                    has_means=method_of(session.config).traits.is_sample
+                    and not session.config.row_columns,
                     n_planned=changes.n_planned,
                     changed=changes.take(),
                 )

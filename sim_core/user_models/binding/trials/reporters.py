@@ -90,6 +90,17 @@ def short_run(settings: ExternalSettings, loaded: LoadedModel, checked: str) -> 
     return list(loaded.answer(request, poll)["found"])
 
 
+def short_run_tables(settings: ExternalSettings, loaded: LoadedModel, checked: str) -> Values:
+    """Return the encoded tables of a `short_run`, or none if one of them is an empty list.
+
+    Raises:
+        ModelFailed: the model or a reporter has failed, or they take too long.
+    """
+    request, poll = _trial(settings, loaded, checked)
+    response = loaded.answer(request, poll)
+    return {} if response.get("empty_tables") else response.get("records", {})
+
+
 def _trial(
     settings: ExternalSettings, loaded: LoadedModel, checked: str
 ) -> tuple[Request, Callable[[], None]]:

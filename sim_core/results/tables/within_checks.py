@@ -1,0 +1,64 @@
+"""Refuse a setting `within` that does not fit the study, or the tables that its runs have returned."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.results.records.record import RunRecord, records_where
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.design import OneAtATimeDesign, SampledDesign
+from quorumlab.sim_core.settings.within import SECTION, UNUSABLE
+from quorumlab.sim_core.text.messages import expect_known
+
+
+def expect_plain_sweep(config: ExperimentConfig) -> None:
+    """Check that a study with `within` compares the points of a user's model, on common seeds.
+
+    Raises:
+        ConfigurationError: It needs one number for each run, or its model returns no tables.
+    """
+    if not config.row_columns:
+        return
+    if config.model != "external":
+        raise ConfigurationError(
+            f"the model {config.model} returns no table. Remove this setting", key=SECTION
+        )
+    design = config.design
+    conflicts = {
+        "a search": bool(config.optimise.factors),
+        "a calibration": bool(config.calibrate.factors),
+        "experiment.until": config.experiment.until is not None,
+        f"design={design.kind}": isinstance(design, OneAtATimeDesign)
+        or design.kind in ("morris", "saltelli"),
+        "design.seed_per_point": isinstance(design, SampledDesign) and design.seed_per_point,
+    }
+    for name in filter(conflicts.__getitem__, conflicts):
+        raise ConfigurationError(
+            f"{name} needs one number for each run, and cannot compare its rows",
+            key=SECTION,
+            advice="Remove this setting, and name an outcome such as mean(COLUMN)[rule=fixed]",
+        )
+
+
+def expect_rows(records: Sequence[RunRecord]) -> None:
+    """Check that `within` has identified the rows of the runs, if it is set.
+
+    Raises:
+        ConfigurationError: It has not; see `rows.py`.
+    """
+    for doubt in records[0].caveats.of_analysis if records else ():
+        if doubt.code == UNUSABLE:
+            raise ConfigurationError(str(doubt).removeprefix(f"{SECTION}: "), key=SECTION)
+
+
+def expect_compared_rows(config: ExperimentConfig, records: Sequence[RunRecord]) -> None:
+    """Check the slice and the baseline of a study with `within`, whose points only the runs show.
+
+    Raises:
+        UserError: One of them names a factor, a value or a point that does not exist.
+    """
+    comparison = config.comparison
+    if any(record.whole for record in records):
+        labels = dict.fromkeys(run.label for run in records_where(records, comparison.where))
+        expect_known("point", filter(None, [comparison.baseline]), [*labels], "comparison.baseline")
