@@ -50,6 +50,7 @@ from quorumlab.flows.config.parse.refusals import refuse_hostile
 from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.config.parse.sweeps import expand, shared_by
 from quorumlab.flows.config.points.factor_checks import Compose, expect_settable_later
+from quorumlab.flows.config.points.variables import with_variables
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.model_interface.registry import experiment_config
@@ -127,7 +128,7 @@ def compose_experiment(
         _warn_of_drawn(config, parsed)
         say_if_only_offered(loader.offered_steps, config, all_points)
         check_variables(config, all_points, unresolved(config_name, first).values)
-        config, all_points = with_needed_interpolations(config, all_points)
+        config, all_points = with_needed_interpolations(config, with_variables(config, all_points))
         expect_settable_later(drawn_ends(config), _composer(loader, example))
         expanded = with_shared_points_once(config, expanded._replace(points=all_points))
         config = _with_baseline(config, expanded)

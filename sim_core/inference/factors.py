@@ -11,14 +11,19 @@ from itertools import pairwise
 from operator import ne
 from typing import Any
 
-from quorumlab.sim_core.ledger.earlier.coordinates import coordinates_in_labels, joined_studies
+from quorumlab.sim_core.ledger.earlier.coordinates import (
+    coordinates_in_labels,
+    joined_studies,
+    without_lists_of_one,
+)
 from quorumlab.sim_core.model_interface.registry import point_names
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.results.means.intervals import Interval, point_intervals
 from quorumlab.sim_core.results.records.record import NO_ORIGIN, PointOrigin, RunRecord
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import is_within, overlap
-from quorumlab.sim_core.runs.points.point_values import differing_settings, plain_name
+from quorumlab.sim_core.runs.points.factor_values import factor_values
+from quorumlab.sim_core.runs.points.point_values import plain_name
 
 TYPED_DIGITS = 6
 UNKNOWN = Coordinates()
@@ -60,9 +65,10 @@ def point_results(
 
     The means are computed from `records`, unless `intervals` provides them.
     """
-    values = _differing_settings(labels, records)
-    by_label = {record.label: record.origin for record in records}
-    origins = [by_label.get(label, NO_ORIGIN) for label in labels]
+    runs = {record.label: record for record in records}
+    origins = [runs[label].origin if label in runs else NO_ORIGIN for label in labels]
+    configs = [runs[label].config if label in runs else {} for label in labels]
+    values = factor_values(configs, origins, point_names(configs))
     return points_from(
         labels, values, origins, intervals or point_intervals(records, labels), names_of(records)
     )
@@ -76,6 +82,8 @@ def points_from(
     names: FactorNames = PLAIN_NAMES,
 ) -> list[PointResult]:
     """Return points from their fields. Those of an older experiment get their coordinates here."""
+    if not any(origin.coordinates for origin in origins):
+        values = without_lists_of_one(values)
     points = [
         PointResult(
             label, own, means, origin.parts, origin.derived, names, origin.coordinates or UNKNOWN
@@ -111,19 +119,6 @@ def with_formulas(points: Sequence[PointResult]) -> Sequence[PointResult]:
         return values
 
     return [replace(point, values=values_of(point)) if point.derived else point for point in points]
-
-
-def _differing_settings(
-    labels: Sequence[str], records: Sequence[RunRecord]
-) -> Sequence[Mapping[str, Any]]:
-    by_label = {record.label: record.config for record in records}
-    configs = [by_label.get(label, {}) for label in labels]
-    names = point_names(configs)
-    chosen = [
-        {key: value for key, value in config.items() if key not in names.derived_keys}
-        for config in configs
-    ]
-    return differing_settings(chosen, names)
 
 
 @dataclass(frozen=True)

@@ -108,8 +108,8 @@ def early_title_doubts(config: ExperimentConfig, plan: Plan) -> list[Doubt]:
 
 def _settings_by_label(plan: Plan) -> dict[str, dict[str, Any]]:
     return {
-        point.label: settings_of_point(config.model_dump(mode="json"), point.parts)
-        for point, config in zip(plan.points, plan.configs, strict=True)
+        point.label: settings_of_point(config.model_dump(mode="json"), point.parts, values)
+        for point, config, values in zip(plan.points, plan.configs, plan.values, strict=True)
     }
 
 

@@ -12,6 +12,7 @@ from quorumlab.flows.config.parse.sweeps import is_choice
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.warm_ups import APPLY_KEY
 from quorumlab.sim_core.runs.points.coordinates import Coordinates, mentions
+from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.points.point_values import flatten, plain_name
 from quorumlab.sim_core.runs.points.slices import PART
 from quorumlab.sim_core.text.messages import expect_known
@@ -129,6 +130,8 @@ def setting_of(override: Override, settings: Mapping[str, Any]) -> dict[str, Any
     section = key.partition(".")[0]
     values = flatten({section: settings.get(section, {})})
     stored_key = section if key == "parameters.kind" else key
+    if stored_key not in values and (item := part_at(settings, key)) is not ABSENT:  # of a list
+        values |= flatten({key: item})
     return {key: values[stored_key]} if stored_key in values else {}
 
 
@@ -157,6 +160,12 @@ def coordinates_of(
     key = _key_in_settings(override)
     setting = setting_of(override, settings)
     is_option = "." not in override.key.partition("@")[0]
+    if key.partition(".")[0] not in settings and override.has_value:
+        is_group = is_choice(override)
+        value = override.text if is_group else override.value
+        if is_shortened:
+            return Coordinates(name=word, swept={key: value})
+        return Coordinates(swept={key: value}, spelled=(key,), choices=(key,) if is_group else ())
     is_spelled = word == str(setting.get(key)) if is_option else key != APPLY_KEY
     if setting and is_spelled and not is_shortened:
         return Coordinates(swept=setting, spelled=(key,), choices=(key,) if is_option else ())

@@ -9,8 +9,6 @@ If the parts of a study are scenarios, the answer has `part` in place of the set
 
 from __future__ import annotations
 
-import json
-import re
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -43,7 +41,6 @@ from quorumlab.sim_core.text.messages import expect_known, similar_names
 POINT = "point"
 OUTCOME = "outcome"
 """As a facet, it gives each value of `y` its own panel and axis."""
-ONE_NUMBER = re.compile(r"\[-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?\]")
 Settings = Mapping[str, Mapping[str, Any]]
 """The `settings_of_point` by label."""
 
@@ -241,7 +238,7 @@ def _layout(
     if POINT in names or (has_x and not is_x_a_factor):
         followers = _followers(columns, names)
     factors = [
-        Factor(name, tuple(_unwrapped(values)))
+        Factor(name, tuple(values))
         for name, values in columns.items()
         if name not in followers and (len(set(values)) > 1 or (has_x and name == names[0]))
     ]
@@ -273,17 +270,6 @@ def _in_parts(point: PointResult, where: Where, settings: Settings) -> PointResu
 def is_part(key: str, settings: Mapping[str, Any]) -> bool:
     """Return whether a key stands for the parts of the study. A parameter may have the same name."""
     return key.endswith(PART) and isinstance(settings.get(key), tuple)
-
-
-def _unwrapped(values: list[Any]) -> list[Any]:
-    """Unwrap lists of one number each, which arise in sweeps of a script that loops over a list.
-
-    >>> _unwrapped(["[0.5]", "[2]"]), _unwrapped(["[1]", "[1, 2]"])
-    ([0.5, 2], ['[1]', '[1, 2]'])
-    """
-    if all(isinstance(value, str) and ONE_NUMBER.fullmatch(value) for value in values):
-        return [json.loads(value)[0] for value in values]
-    return values
 
 
 def _followers(columns: Mapping[str, list[Any]], roles: Sequence[str]) -> list[str]:

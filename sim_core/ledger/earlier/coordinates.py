@@ -7,6 +7,7 @@ a point that a caller of the Prefect flow has given as a label and settings.
 
 from __future__ import annotations
 
+import json
 import math
 import re
 from collections.abc import Mapping, Sequence
@@ -18,6 +19,7 @@ from quorumlab.sim_core.runs.points.point_values import plain_name
 
 NOT_IN_LABELS = re.compile(r"[^A-Za-z0-9_.-]+")
 NUMBERED = re.compile(r"[pt]\d+(?=_|$)")
+ONE_NUMBER = re.compile(r"\[-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?\]")
 Values = Mapping[str, Any]
 
 
@@ -69,6 +71,23 @@ def joined_studies(parts: Sequence[str]) -> tuple[str, ...]:
     ('a',)
     """
     return tuple(part for part in parts if any(other.startswith(f"{part}_") for other in parts))
+
+
+def without_lists_of_one(values: Sequence[Values]) -> list[Values]:
+    """Return the values of points, with numbers for a setting that is always a list of one number.
+
+    These releases could sweep an item of a list only in this way.
+
+    >>> without_lists_of_one([{"a": "[0.5]", "b": "[1]"}, {"a": "[2]", "b": "[1, 2]"}])
+    [{'a': 0.5, 'b': '[1]'}, {'a': 2, 'b': '[1, 2]'}]
+    """
+    others = {
+        k for own in values for k, value in own.items() if not ONE_NUMBER.fullmatch(str(value))
+    }
+    return [
+        {key: value if key in others else json.loads(value)[0] for key, value in own.items()}
+        for own in values
+    ]
 
 
 def _taken_apart(label: str, values: Values, part: str) -> tuple[str, tuple[str, ...]]:

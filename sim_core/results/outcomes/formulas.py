@@ -143,7 +143,7 @@ def plain_setting(run: RunRecord, name: str) -> object:
         return run.steps if run.horizon == OPEN else run.horizon
     settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
     values = (stored_setting(settings, key) for key in (f"parameters.{name}", name))
-    return next((value for value in values if value is not ABSENT), ABSENT)
+    return next((value for value in values if value is not ABSENT), run.variables.get(name, ABSENT))
 
 
 def is_numeric_setting(runs: Sequence[RunRecord], name: str) -> bool:

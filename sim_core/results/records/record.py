@@ -154,6 +154,11 @@ class RunRecord:
         return OPEN if self.horizon == OPEN else self.steps
 
     @property
+    def variables(self) -> Mapping[str, Any]:
+        """The values of the swept keys that the model does not receive."""
+        return self.origin.coordinates.variables if self.origin.coordinates else {}
+
+    @property
     def pairing(self) -> tuple[int, int]:
         """A key shared by runs with the same random numbers, ignoring a given seed's position."""
         return self.seed, -1 if self.seed_is_given else self.replicate
@@ -203,7 +208,9 @@ def whole_runs(records: Sequence[RunRecord]) -> Sequence[RunRecord]:
 def settings_by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
     """Return the `settings_of_point` of each point."""
     examples = {record.label: record for record in records}.items()
-    return {label: settings_of_point(run.config, run.origin.parts) for label, run in examples}
+    return {
+        label: settings_of_point(run.config, run.origin.parts, run.point) for label, run in examples
+    }
 
 
 def records_where(records: Sequence[RunRecord], where: Where) -> Sequence[RunRecord]:

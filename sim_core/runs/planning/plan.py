@@ -53,7 +53,8 @@ from quorumlab.sim_core.runs.planning.planned_runs import (
 )
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
-from quorumlab.sim_core.runs.points.point_values import Scalar, differing_settings
+from quorumlab.sim_core.runs.points.factor_values import factor_values
+from quorumlab.sim_core.runs.points.point_values import Scalar
 from quorumlab.sim_core.runs.points.slices import NO_SLICES, selected, settings_of_point
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
@@ -192,7 +193,10 @@ def plan_runs(
                 "out of the point's settings"
             )
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
-    _check_slice(config, points, configs)
+    names = PointNames.of(load_model(config.model))
+    dumps = [each.model_dump(mode="json", exclude=set(names.derived_keys)) for each in configs]
+    values = factor_values(dumps, points, names)
+    _check_slice(config, points, configs, values)
     rule = dict(rule or dump_for_key(section, include={"until", "replicates", "seeds"}))
     if section.seeds:
         _check_own_seeds(config, configs, section.seeds)
@@ -208,26 +212,22 @@ def plan_runs(
     if _has_seed_per_point(config):
         rule["seed_per_point"] = True
     key = experiment_key(configs, section.seed, rule)
-    names = PointNames.of(load_model(config.model))
     return Plan(
         key=key,
         name=section.name or f"{section.title}-{key[:8]}",
         configs=configs,
         labels=labels,
-        values=differing_settings(
-            [
-                point_config.model_dump(mode="json", exclude=set(names.derived_keys))
-                for point_config in configs
-            ],
-            names,
-        ),
+        values=values,
         runs=_planned_runs(config, configs, labels, counts, draws or (), first),
         points=tuple(points),
     )
 
 
 def _check_slice(
-    config: ExperimentConfig, points: Sequence[Point], configs: Sequence[ModelSettings]
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    configs: Sequence[ModelSettings],
+    values: Sequence[Mapping[str, Scalar]],
 ) -> None:
     where = config.comparison.where
     key = "comparison.where"
@@ -236,8 +236,8 @@ def _check_slice(
     if not config.can_be_sliced:
         raise ConfigurationError(f"{NO_SLICES}. Leave it out", key=key)
     settings = {
-        point.label: settings_of_point(point_config.model_dump(mode="json"), point.parts)
-        for point, point_config in zip(points, configs, strict=True)
+        point.label: settings_of_point(point_config.model_dump(mode="json"), point.parts, own)
+        for point, point_config, own in zip(points, configs, values, strict=True)
     }
     labels = selected(settings, where, key)
     baseline = config.comparison.baseline

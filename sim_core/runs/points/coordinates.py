@@ -44,6 +44,8 @@ class Coordinates(Frozen):
     """Those of the `spelled` keys that the label leaves out, as it does for a config group."""
     implied: tuple[str, ...] = Field((), exclude_if=not_)
     """The keys whose values the name stands for, as `then-lax` does for `later.policy`."""
+    variables: dict[str, Any] = Field({}, exclude_if=not_)
+    """The point's values of the study's swept keys that the model does not receive."""
 
     @classmethod
     def numbered(cls, number: str, swept: Mapping[str, Any]) -> Coordinates:
@@ -83,6 +85,7 @@ class Coordinates(Frozen):
             spelled=tuple(dict.fromkeys(key for piece in pieces for key in piece.spelled)),
             choices=tuple(key for piece in pieces for key in piece.choices),
             implied=tuple(dict.fromkeys(key for piece in pieces for key in piece.implied)),
+            variables={key: value for piece in pieces for key, value in piece.variables.items()},
         )
 
 

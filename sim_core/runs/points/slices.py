@@ -42,12 +42,15 @@ class _Parts(tuple[str, ...]):
     __slots__ = ()
 
 
-def settings_of_point(config: Mapping[str, Any], parts: Sequence[str]) -> dict[str, Any]:
+def settings_of_point(
+    config: Mapping[str, Any], parts: Sequence[str], values: Mapping[str, Any]
+) -> dict[str, Any]:
     """Return the settings of a point that `where` can refer to.
 
-    A parameter hides any other setting that has its plain name.
+    They include its `factor_values`. A parameter hides any other setting that has its plain name.
     """
     flat = flatten(config)
+    flat |= {key: value for key, value in values.items() if key not in flat}
     part_settings = dict.fromkeys([PART, f"study.{PART}"], _Parts(parts)) if parts else {}
     parameters = {plain_name(key): value for key, value in flat.items() if plain_name(key) != key}
     return flat | part_settings | parameters

@@ -71,6 +71,7 @@ def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
     """Return the settings of each point, given one of its runs. Model parameters come first."""
     values = {
         index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
+        | {key: value for key, value in run.point.items() if _is_swept(key, run)}
         | ({"simulation.steps": None} if run.horizon == OPEN else {})
         | dict.fromkeys(run.drawn or (), "drawn")
         | ({"seed": "given"} if run.seed_is_given else {})
@@ -87,6 +88,12 @@ def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
         index: _to_params_and_tags(point_values, keys, runs[index])
         for index, point_values in values.items()
     }
+
+
+def _is_swept(key: str, run: RunRecord) -> bool:
+    """Return whether the study sweeps a key. It may be a variable, or an item of a list."""
+    coordinates = run.origin.coordinates
+    return coordinates is not None and key in coordinates.swept | coordinates.variables
 
 
 def _as_text(value: object) -> str:

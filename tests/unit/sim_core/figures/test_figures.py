@@ -217,7 +217,7 @@ def test_each_outcome_can_have_its_own_panel():
     assert [panel.title["text"] for panel in chart.concat] == ["y", "cost"]
 
 
-def test_list_of_one_number_is_a_number():
+def test_list_of_one_number_is_a_number_in_an_older_experiment():
     runs = runs_of(lambda seed, rates: seed + float(rates[0]), grid(rates=[[0.5], [10], [2]]))
     data = chart_of(runs, x="rates").data
     assert dict(zip(data["f0"], data["mean"], strict=True)) == {0.5: 2.5, 10: 12, 2: 4}
