@@ -83,6 +83,8 @@ class Names:
         self._axes = {factor.name: axis for axis, factor in enumerate(self._varying)}
         self.places = {point.label: place for place, point in enumerate(points)}
         """The place of each point among the values of a factor."""
+        self.runs = points[0].names.of_records if points else "runs"
+        """The word for a count of runs across points."""
 
     @classmethod
     def of(cls, records: Sequence[RunRecord], earlier: Earlier | None = None) -> Names:

@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from quorumlab.sim_core.results.records.categories import category_names
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names, plural_of
 from quorumlab.sim_core.runs.points.point_values import flatten, plain_name, short_names
 from quorumlab.sim_core.runs.points.slices import PART
 
@@ -31,6 +31,8 @@ class FactorNames:
     """The short names, by plain name."""
     of_parts: str = PART
     """The name of the factor whose values are the parts of the study."""
+    of_records: str = "runs"
+    """The word for what a sentence counts across points: runs, or with `within` their rows."""
 
     def short(self, key: str) -> str:
         """Return the name in a sentence for a key or a plain name."""
@@ -54,7 +56,7 @@ def names_of(records: Sequence[RunRecord]) -> FactorNames:
     parameters = (plain_name(key) for key in keys if key.startswith("parameters."))
     nested = [name for name in parameters if name not in top_level_names]
     if not (nested or any(run.origin.parts for run in examples)):
-        return PLAIN_NAMES
+        return FactorNames(of_records=plural_of(examples))
     taken = {
         *map(plain_name, keys),
         *top_level_names,
@@ -63,5 +65,7 @@ def names_of(records: Sequence[RunRecord]) -> FactorNames:
     }
     short = short_names([*taken, *OF_FIGURES])
     return FactorNames(
-        {name: short[name] for name in nested}, f"study.{PART}" if PART in taken else PART
+        {name: short[name] for name in nested},
+        f"study.{PART}" if PART in taken else PART,
+        plural_of(examples),
     )

@@ -32,7 +32,13 @@ from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in
 from quorumlab.sim_core.results.outcomes.named import with_named_outcomes
 from quorumlab.sim_core.results.records.courses import Course
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
-from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, Stored, Timing
+from quorumlab.sim_core.results.records.record import (
+    PointOrigin,
+    RunRecord,
+    Stored,
+    Timing,
+    plural_of,
+)
 from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.results.series.stored_series import with_courses
@@ -373,7 +379,7 @@ def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
     warnings = {
         metric: Doubt(
             "infinite",
-            f"{metric} is infinite in {count:,} of {n_runs:,} runs, and so is the mean of each point with such a run",
+            f"{metric} is infinite in {count:,} of {n_runs:,} {plural_of(records)}, and so is the mean of each point with such a run",
             (metric,),
         )
         for metric, count in counts.items()

@@ -307,7 +307,9 @@ def on_gaps(sweep: Sweep, names: Names) -> Iterator[str]:
     n_lost = sum(lost.values())
     if n_lost:
         where = _where(layout, [bool(lost[label]) for label in layout.labels], names)
-        text = f"{n_lost:,} of {n_runs:,} runs failed, {where}. The answer is about the others"
+        text = (
+            f"{n_lost:,} of {n_runs:,} {names.runs} failed, {where}. The answer is about the others"
+        )
         has_unknown = any(
             lost[label]
             for label in column.finite.keys() - column.without_unknown_means.finite.keys()
@@ -354,7 +356,7 @@ def on_undefined(layout: Layout, response: Response, names: Names) -> str:
         return ""
     where = _where(layout, [bool(lacking[label]) for label in layout.labels], names)
     verb = "has" if n_lacking == 1 else "have"
-    return f"{n_lacking:,} of {n_lacking + n_finite:,} runs {verb} no finite value, {where}"
+    return f"{n_lacking:,} of {n_lacking + n_finite:,} {names.runs} {verb} no finite value, {where}"
 
 
 def _where(layout: Layout, is_affected: Sequence[bool], names: Names) -> str:

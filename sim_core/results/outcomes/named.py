@@ -48,6 +48,7 @@ from quorumlab.sim_core.results.records.record import (
     RunRecord,
     meanings_of,
     metric_names,
+    plural_of,
     with_metrics,
 )
 from quorumlab.sim_core.results.records.state_counts import unseen_counts, with_all_states
@@ -98,7 +99,7 @@ def with_named_outcomes(
         Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (name,)) for name in unseen
     ]
     for (name, reason), count in reasons.items():
-        message = f"{name} is missing in {count:,} of {n_runs:,} runs: {reason}"
+        message = f"{name} is missing in {count:,} of {n_runs:,} {plural_of(records)}: {reason}"
         warnings.append(Doubt(UNDEFINED, message, (name,)))
     if warnings:  # one run is enough to carry them
         first = next(index for index, run in enumerate(runs) if run.metrics)

@@ -205,6 +205,11 @@ def whole_runs(records: Sequence[RunRecord]) -> Sequence[RunRecord]:
     return list({(run.label, run.number): run for run in runs}.values())
 
 
+def plural_of(records: Sequence[RunRecord]) -> str:
+    """Return the word for a count of the records of several points."""
+    return "rows" if any(record.whole for record in records) else "runs"
+
+
 def settings_by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
     """Return the `settings_of_point` of each point."""
     examples = {record.label: record for record in records}.items()
