@@ -112,10 +112,22 @@ class model:
     def metrics(self):
         return dict(self.results)
 """
+TABLE = """
+def table({parameters}, seed=0):
+    import itertools
+
+    within = {within!r}
+    rows = [dict(zip(within, values)) for values in itertools.product(*within.values())]
+    for row in rows:
+        row.update(model(**dict({point}, **row), seed=seed))
+        if not isinstance(row["first_goal"], str):  # a column has one type
+            row["first_goal"] = None
+    return rows
+"""
 
 
 def source_of(study):
-    """Return the text of a file that defines `model`."""
+    """Return the text of a file that defines `model`, and `table` for a study with `within`."""
     common = COMMON.format(
         words=LEVELS["rule"] + LEVELS["layout"],
         failing=study.failing,
@@ -125,7 +137,9 @@ def source_of(study):
         n_winners=study.n_winners,
     )
     template = CLASS if study.shape == "stepper" else FUNCTION
+    template += TABLE if study.within else ""
     return common + template.format(
+        within=study.within,
         parameters=", ".join(f"{name}={value!r}" for name, value in study.defaults.items()),
         point="dict(" + ", ".join(f"{name}={name}" for name in study.defaults) + ")",
         body=BODIES.get(study.shape),

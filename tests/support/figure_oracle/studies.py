@@ -43,10 +43,24 @@ class Study:
     outcomes: dict
     titles: dict
 
+    @property
+    def within(self):
+        """The factors whose values one run tries in turn, and returns as the rows of a table."""
+        grid, *others = self.parts.values()
+        if self.shape != "numbers" or self.failing or others or len(grid) < 2:
+            return {}
+        rng = random.Random(f"within {self.seed}")
+        names = rng.sample(list(grid), rng.randrange(len(grid)))
+        return {name: grid[name] for name in names}
+
     def overrides(self):
         """Return the parts as `quorumlab.run` takes them."""
         return {
-            part: [f"parameters.{name}={_written(values)}" for name, values in grid.items()]
+            part: [
+                f"parameters.{name}={_written(values)}"
+                for name, values in grid.items()
+                if name not in self.within
+            ]
             for part, grid in self.parts.items()
         }
 
@@ -55,7 +69,7 @@ class Study:
             f"{self.shape} of length {self.length}, parts {self.parts}, defaults {self.defaults}, "
             f"seeds {self.seeds}, failing {self.failing}, missing {self.missing}, "
             f"bands {self.has_bands}, samples {self.has_samples}, "
-            f"outcomes {self.outcomes}, titles {self.titles}"
+            f"outcomes {self.outcomes}, titles {self.titles}, within {list(self.within)}"
         )
 
 
