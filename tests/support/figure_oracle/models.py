@@ -38,6 +38,7 @@ FAILING = {failing!r}
 MISSING = {missing!r}
 LENGTH = {length}
 HAS_SAMPLES = {has_samples}
+HAS_ROWS = {has_rows}
 WINNERS = "red blue green amber pink teal plum gold rust navy lime".split()[:{n_winners}]
 
 
@@ -70,6 +71,8 @@ BODIES = {
     "numbers": """\
     results["winner"] = None if rng.random() < 0.25 else rng.choice(WINNERS)
     results["first_goal"] = rng.choice(["never", "late", level, level])
+    if HAS_ROWS and results["first_goal"] == level:  # a column has one type
+        results["first_goal"] = None
 """,
     "tables": """\
     days = min(LENGTH // 3, 40)
@@ -120,8 +123,6 @@ def table({parameters}, seed=0):
     rows = [dict(zip(within, values)) for values in itertools.product(*within.values())]
     for row in rows:
         row.update(model(**dict({point}, **row), seed=seed))
-        if not isinstance(row["first_goal"], str):  # a column has one type
-            row["first_goal"] = None
     return rows
 """
 
@@ -134,6 +135,7 @@ def source_of(study):
         missing=study.missing,
         length=study.length,
         has_samples=study.has_samples,
+        has_rows=bool(study.within),
         n_winners=study.n_winners,
     )
     template = CLASS if study.shape == "stepper" else FUNCTION

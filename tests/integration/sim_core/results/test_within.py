@@ -20,8 +20,8 @@ import random
 SLOPES = {"fixed": 0.0, "greedy": 1.0, "by lot": 0.5}
 
 def trial(size=100, seed=0):
-    rng = random.Random(seed)
-    level = rng.gauss(size, 9)
+    level = random.Random(seed).gauss(size, 9)
+    rng = random.Random(f"{seed} {size}")
     rows = [
         {"load": load, "rule": rule, "delay": level * (1 + slope * load) + rng.gauss(0, 1)}
         for load in (0.1, 0.8)
