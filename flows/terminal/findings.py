@@ -172,7 +172,7 @@ def _render_bullets(statements: Sequence[Statement], console: Console) -> Render
 
 
 def _style_statement(statement: Statement, width: int) -> Text:
-    lines = [line for clause in statement.clauses for line in clause.lines(width)]
+    lines = [clause.text for clause in statement.clauses]
     text = Text("\n").join(map(for_terminal, lines or [statement.claim]))
     colour = STYLES[MARKS[statement.verdict][1]] if statement.verdict else ""
     text.stylize(f"bold {colour}", 0, len(statement.lead))

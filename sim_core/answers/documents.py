@@ -25,7 +25,7 @@ if TYPE_CHECKING:  # only some studies need these modules
     from quorumlab.sim_core.inference.tornado import Tornado
     from quorumlab.sim_core.inference.tradeoffs import TradeOff
 
-EFFECT_FIELDS = ("metric", "factors", "shape", "share", "p", "p_holm", "between", "caution")
+EFFECT_FIELDS = ("metric", "factors", "shape", "share", "p", "p_holm", "caution")
 NO_ENDS = (-math.inf, math.inf)
 
 
@@ -102,7 +102,6 @@ def effect_rows(report: Report) -> list[dict[str, Any]]:
             "share": effect.share,
             "p": effect.p,
             "p_holm": effect.p_holm,
-            "between": effect.between,
             "caution": worded(effect.cautions) or None,
         }
         for effect in (report.sweep.effects if report.sweep else ())

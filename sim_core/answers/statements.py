@@ -35,21 +35,13 @@ class Clause(NamedTuple):
     """A part of a long sentence, which a terminal gives a line of its own."""
 
     words: str
-    details: tuple[str, ...] = ()
-    """What follows the words, each after a comma."""
     end: str = ""
     """The punctuation before the next clause, or the text that follows the last one."""
 
     @property
     def text(self) -> str:
         """The whole clause."""
-        return ", ".join([self.words, *self.details]) + self.end
-
-    def lines(self, width: int) -> list[str]:
-        """Return the text, with its details on a second line if it is wider than `width`."""
-        if len(self.text) <= width or not self.details:
-            return [self.text]
-        return [f"{self.words},", ", ".join(self.details) + self.end]
+        return self.words + self.end
 
 
 Clauses = tuple[Clause, ...]
@@ -75,8 +67,8 @@ def followed(clauses: Clauses, text: str) -> Clauses:
 def separated(groups: Sequence[Clauses], punctuation: str) -> Clauses:
     """Return groups of clauses in a row, with a punctuation mark between the groups.
 
-    >>> text_of(separated([(Clause("rises with a", ("flat from 3 on",)),), (Clause("falls"),)], ";"))
-    'rises with a, flat from 3 on; falls'
+    >>> text_of(separated([(Clause("rises with a"),), (Clause("falls with b"),)], ";"))
+    'rises with a; falls with b'
     """
     *others, last = groups
     return *(clause for group in others for clause in followed(group, punctuation)), *last

@@ -16,8 +16,6 @@ from quorumlab.sim_core.inference.sweeps.curve_claims import (
     Condition,
     CurveClaim,
     Extreme,
-    FactorClaim,
-    MovingTurn,
 )
 from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Response
 from quorumlab.sim_core.inference.sweeps.layout import Layout
@@ -28,28 +26,15 @@ from quorumlab.sim_core.inference.sweeps.shapes import (
     Shape,
     has_waves,
 )
-from quorumlab.sim_core.inference.sweeps.thresholds import Part, Stretch
 from quorumlab.sim_core.text.formatting import distinct, percent, plain
 
 MAX_LISTED = 4
-STRETCHES = {
-    Part.FLAT_UP_TO: "flat up to {end}",
-    Part.MOSTLY_BETWEEN: "mostly between {start} and {end}",
-    Part.HALF_BY: "half of it by {end}",
-    Part.HALF_AFTER: "half of it after {start}",
-    Part.HALF_NEAR: "half of it by about {end}",
-    Part.FLAT_FROM: "flat from {start} on",
-    Part.JUMP: "with a jump between {start} and {end}",
-}
 
 
-def clause_of_claims(layout: Layout, claims: Sequence[FactorClaim], *, is_small: bool) -> Clauses:
+def clause_of_claims(layout: Layout, claims: Sequence[CurveClaim], *, is_small: bool) -> Clauses:
     """Return the predicate for all claims about one factor of a grid."""
     first, *others = (
-        (Clause(_of_moving_turn(layout, claim)),)
-        if isinstance(claim, MovingTurn)
-        else _of_curve(layout, claim, is_small=is_small, is_brief=len(claims) > 1)
-        for claim in claims
+        _of_curve(layout, claim, is_small=is_small, is_brief=len(claims) > 1) for claim in claims
     )
     are_alike = len({claim.shape for claim in claims}) == 1 and claims[0].shape in MONOTONE_SHAPES
     further = (
@@ -74,36 +59,13 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
         words += f" {where} {conditions}"
     if aside:
         words += f" ({aside})"
-    if is_brief:
-        return (Clause(words),)
-    # "mostly between" already implies a flat stretch that ends where the jump begins.
-    edges = [
-        (stretch.start, stretch.end)
-        for stretch in claim.stretches
-        if stretch.part == Part.MOSTLY_BETWEEN
-    ]
-    details = [
-        _stretch(factor, stretch)
-        for stretch in claim.stretches
-        if not (stretch.part == Part.FLAT_UP_TO and any(stretch.end == start for start, _ in edges))
-    ]
-    additions = []
-    if claim.thresholds:
-        first, last = claim.thresholds
-        partner = layout.factor(first.factor)
-        additions.append(
-            f"and sooner where {partner.short_name} is {value_in_words(partner, first.level)} ({_stretch(factor, first.stretch)}) "
-            f"than where it is {value_in_words(partner, last.level)} ({_stretch(factor, last.stretch)})"
-        )
     strongest = claim.strongest
-    if strongest is not None:
-        partner = layout.factor(strongest.factor)
-        span = " to ".join(distinct([strongest.start, strongest.end]))
-        additions.append(
-            f"and most where {partner.short_name} is {value_in_words(partner, strongest.level)} ({span})"
-        )
-    clauses = Clause(words, tuple(details)), *map(Clause, additions)
-    return separated([(clause,) for clause in clauses], ",")
+    if is_brief or strongest is None:
+        return (Clause(words),)
+    partner = layout.factor(strongest.factor)
+    where = f"{partner.short_name} is {value_in_words(partner, strongest.level)}"
+    span = " to ".join(distinct([strongest.start, strongest.end]))
+    return Clause(words, ","), Clause(f"and most where {where} ({span})")
 
 
 def with_source_of_means(layout: Layout, claim: CurveClaim, means: str) -> str:
@@ -203,31 +165,6 @@ def value_in_words(factor: Factor, value: Any) -> str:
     return factor.text(value)
 
 
-def _stretch(factor: Factor, stretch: Stretch) -> str:
-    start = factor.text(stretch.start)
-    end = factor.text(stretch.end)
-    return STRETCHES[stretch.part].format(start=start, end=end)
-
-
-def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
-    factor = layout.factor(claim.factor)
-    partner = layout.factor(claim.partner)
-    (low, first) = claim.first
-    (high, last) = claim.last
-    side = "higher" if last > first else "lower"
-    conditions = " and ".join(condition_in_words(layout, condition) for condition in claim.where)
-    where = f"where {conditions} " if conditions else ""
-    if [condition.factor for condition in claim.where] == [
-        partner.name
-    ]:  # the brackets give the two ends
-        where = ""
-    return (
-        f"{claim.shape} at a {side} {factor.short_name} as {partner.short_name} rises {where}"
-        f"(at {factor.text(first)} where {partner.short_name} is {value_in_words(partner, low)}, "
-        f"and at {factor.text(last)} where it is {value_in_words(partner, high)})"
-    )
-
-
 def clause_of_extreme(layout: Layout, extreme: Extreme) -> str:
     """Return the predicate that names the highest or the lowest point."""
     factors = (layout.factors[axis] for axis in layout.order_of_sweep)
@@ -256,5 +193,4 @@ def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -
         means = np.array([mean.value for mean in effect.means])
         words = f"{_without_direction(factor, has_waves=has_waves(means))} with {factor.short_name}"
     share = percent(round(effect.share, 2)) if effect.share >= 0.01 else "under 1 %"
-    details = ("mostly between {} and {}".format(*map(plain, effect.jump)),) if effect.jump else ()
-    return (Clause(f"{words} ({share} of the variance)", details),)
+    return (Clause(f"{words} ({share} of the variance)"),)

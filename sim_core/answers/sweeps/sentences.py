@@ -23,15 +23,10 @@ from quorumlab.sim_core.answers.sweeps.clauses import (
 )
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.pairing import mean_of
-from quorumlab.sim_core.inference.sweeps.curve_claims import (
-    CurveClaim,
-    Description,
-    FactorClaim,
-)
+from quorumlab.sim_core.inference.sweeps.curve_claims import Description
 from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Response, Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.slices import claims_on, description_of
-from quorumlab.sim_core.inference.sweeps.thresholds import FLAT_PARTS
 from quorumlab.sim_core.results.records.courses import Pattern
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, as_subject
 from quorumlab.sim_core.text.formatting import (
@@ -76,11 +71,19 @@ def on_response(
     remaining_names = list(map(layout.short_name, clauses))[MAX_CLAUSES:]
     if remaining_names:
         remarks.append(f"depends less on {some(remaining_names)}")
-    if description.extreme is not None:
-        remarks.append(clause_of_extreme(layout, description.extreme))
-    pairs = [pair for pair in pairs if pair.share >= NOTABLE or not (clauses or remarks)]
+    named = {*clauses}.union(
+        *(claim.partners for own in description.claims.values() for claim in own)
+    )
+    unnamed = {effect.factors[0] for effect in response.shown if len(effect.factors) == 1} - named
+    pairs = [
+        pair for pair in pairs if pair.share >= NOTABLE or not clauses or unnamed & {*pair.factors}
+    ]
     if pairs:
-        remarks.append(_on_pairs(layout, pairs, is_first=not (clauses or remarks)))
+        remarks.append(_on_pairs(layout, pairs, is_first=not clauses))
+    if description.extreme is not None:
+        remarks.insert(
+            len(remarks) - bool(pairs and clauses), clause_of_extreme(layout, description.extreme)
+        )
     if clauses or remarks:
         remarks += _on_other_factors(layout, response)
     else:
@@ -98,7 +101,7 @@ def _of_grid(
     clauses = {}
     for name, claims in description.claims.items():
         effect = response.effects[layout.axis(name)]
-        reported = list(map(_briefly, claims)) if is_brief else claims
+        reported = [replace(claim, strongest=None) for claim in claims] if is_brief else claims
         clauses[name] = clause_of_claims(layout, reported, is_small=effect.is_small)
         if effect.unconfirmed:
             clauses[name] = _unconfirmed(clauses[name])
@@ -107,14 +110,7 @@ def _of_grid(
 
 def _unconfirmed(clauses: Clauses) -> Clauses:
     *others, last = clauses
-    return *others, last._replace(details=(*last.details, "unconfirmed"))
-
-
-def _briefly(claim: FactorClaim) -> FactorClaim:
-    if not isinstance(claim, CurveClaim):
-        return claim
-    steep = [stretch for stretch in claim.stretches if stretch.part not in FLAT_PARTS]
-    return replace(claim, stretches=tuple(steep or claim.stretches), thresholds=(), strongest=None)
+    return *others, last._replace(words=f"{last.words}, unconfirmed")
 
 
 def _of_sample(layout: Layout, response: Response) -> dict[str, Clauses]:
@@ -178,6 +174,8 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
     response = next(candidate for candidate in sweep.responses if candidate.metric == effect.metric)
     if layout.is_grid:
         claims = claims_on(response, layout.axis(effect.factors[0]))
+        if not claims:
+            return f"{names} matters: its effect on {effect.metric} depends on other factors"
         clause = clause_of_claims(layout, claims, is_small=effect.is_small)
     else:
         clause = clause_of_effect(layout, response, effect)

@@ -23,11 +23,7 @@ from quorumlab.sim_core.answers.sweeps.clauses import (
 from quorumlab.sim_core.answers.sweeps.sentences import absence_in_words
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.inference.sweeps.curve_claims import (
-    CurveClaim,
-    FactorClaim,
-    MovingTurn,
-)
+from quorumlab.sim_core.inference.sweeps.curve_claims import CurveClaim
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES, TURNS
@@ -89,19 +85,13 @@ def _cell(layout: Layout, axis: int, response: Response) -> str:
     return f"{words} (unconfirmed)" if effect.unconfirmed else words
 
 
-def _of_one(layout: Layout, factor: Factor, claim: FactorClaim) -> str:
+def _of_one(layout: Layout, factor: Factor, claim: CurveClaim) -> str:
     conditions = " and ".join(condition_in_words(layout, condition) for condition in claim.where)
     where = f"where {conditions}" if conditions else ""
-    if isinstance(claim, MovingTurn):
-        parts = [
-            f"{claim.shape} at a value that moves with {layout.short_name(claim.partner)}",
-            where,
-        ]
-    else:
-        shape, means = _shape_and_means(factor, claim)
-        parts = [shape, means, where]
-        if claim.quoted_where:  # each "where" must follow the words that it restricts
-            parts = [f"{shape} {where}".strip(), with_source_of_means(layout, claim, means)]
+    shape, means = _shape_and_means(factor, claim)
+    parts = [shape, means, where]
+    if claim.quoted_where:  # each "where" must follow the words that it restricts
+        parts = [f"{shape} {where}".strip(), with_source_of_means(layout, claim, means)]
     return ", ".join(filter(None, parts))
 
 
@@ -119,7 +109,7 @@ def _shape_and_means(factor: Factor, claim: CurveClaim) -> tuple[str, str]:
     return f"{'varies' if factor.is_number else 'differs'}{scope}", " to ".join(ends)
 
 
-def _of_several(layout: Layout, claims: Sequence[FactorClaim]) -> str:
+def _of_several(layout: Layout, claims: Sequence[CurveClaim]) -> str:
     shapes = dict.fromkeys(str(claim.shape) for claim in claims)
     partners = sorted({layout.short_name(name) for claim in claims for name in claim.conditions})
     words = " or ".join(shapes)

@@ -1,7 +1,7 @@
 """Find out how the results of a sweep depend on its factors, and report only supported claims.
 
 Verdicts against a baseline do not summarize a sweep of 36 points. The user wants to read "deaths
-fall with dose, mostly between 2 and 4, but only where treated is true". Every part of such a
+fall with dose (60 to 20), but only where treated is true". Every part of such a
 sentence is a claim that noise or averaging can make false. So tests first decide *whether* a factor
 matters, and only then do milder checks describe *how*. See docs/explanation/statistics.md, under
 "Effects of factors", for the mathematics.
@@ -32,9 +32,9 @@ The order of events
 3. `analysis` adjusts the p-values of all effects as one family, and withdraws the shapes of the
    effects that are no longer significant.
 4. When a sentence about a grid is needed, `slices` decides which claims are supported. It asks
-   `shapes` whether a curve rises or peaks, `thresholds` where the curve changes, and `curve_checks`
-   whether each slice agrees. The claims are value objects (`curve_claims`), and `joining` states
-   the block in which each claim holds.
+   `shapes` whether a curve rises or peaks, and `curve_checks` whether each slice agrees. The
+   claims are value objects (`curve_claims`), and `joining` states the block in which each claim
+   holds.
 
 `answers/sweeps` puts the claims into words.
 

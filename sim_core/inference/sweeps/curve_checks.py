@@ -7,15 +7,11 @@ strict than those of the tests. The rates were chosen with the test oracle for c
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.sweeps.curve_claims import (
-    Strongest,
-    Threshold,
-)
+from quorumlab.sim_core.inference.sweeps.curve_claims import Strongest
 from quorumlab.sim_core.inference.sweeps.estimates import Estimates, contrasts
 from quorumlab.sim_core.inference.sweeps.shapes import (
     MONOTONE_SHAPES,
@@ -24,13 +20,6 @@ from quorumlab.sim_core.inference.sweeps.shapes import (
     pairwise,
 )
 from quorumlab.sim_core.inference.sweeps.surface import Curve
-from quorumlab.sim_core.inference.sweeps.thresholds import (
-    FINE,
-    Part,
-    crossing,
-    half_way,
-    holds,
-)
 from quorumlab.sim_core.results.events import ROUNDING
 
 SAME_HEIGHT = 0.08
@@ -44,11 +33,6 @@ NOTABLE = 0.05
 """A slice is not flat if its change is significant and exceeds this share of the largest change."""
 SURE_TURN = 4.5
 """The smaller side of a turn is trusted if it spans at least this many standard errors."""
-STEP_BACK = 0.005
-"""The significance level for a step back of a moving turn.
-
-It is strict because the best of many values gains more from chance than a single value does.
-"""
 WEAKER = 0.8
 """A change is called largest only if the change in another slice is below this share of it."""
 
@@ -109,17 +93,10 @@ def without_doubtful_turn(curve: Curve, shape: Shape) -> Shape:
     return shape if curve.surface.is_by_ratios and turns_back(curve, overall) else overall
 
 
-def is_turn(
-    curve: Curve, shape: Shape, level: Any, *, alpha: float = 0.05, most: float = SAME_HEIGHT
-) -> bool:
+def is_turn(curve: Curve, shape: Shape, level: Any) -> bool:
     """Return whether a level is the best of a curve, or indistinguishable from the best.
 
-    Args:
-        curve: The curve to check.
-        shape: For a dip, the best level has the lowest mean. Otherwise it has the highest.
-        level: The level to compare with the best level.
-        alpha: The gap between the two means must be within the margin at this error rate.
-        most: The gap must also be within this share of the curve's range.
+    For a dip, the best level has the lowest mean. Otherwise it has the highest.
     """
     if level not in curve.levels:
         return False
@@ -129,26 +106,8 @@ def is_turn(
         one_hot[curve.levels.index(compared)] for compared in (best_level(curve, shape), level)
     )
     gap = judged.combined((best - candidate)[:, None])
-    tolerance = min(gap.margins(alpha)[0], most * np.ptp(judged.values))
+    tolerance = min(gap.margins(0.05)[0], SAME_HEIGHT * np.ptp(judged.values))
     return bool(abs(gap.values[0]) <= tolerance + ROUNDING)
-
-
-def moves_steadily(curves: Sequence[Curve], shape: Shape) -> bool:
-    """Return whether the turns of slices move in one direction, apart from steps back by noise.
-
-    The first and the last turn must be so far apart that neither fits the other slice.
-    """
-    first, *_, last = (best_level(curve, shape) for curve in curves)
-    if is_turn(curves[0], shape, last) or is_turn(curves[-1], shape, first):
-        return False
-    furthest = first
-    for curve in curves:
-        best = best_level(curve, shape)
-        if best == furthest or (best > furthest) == (last > first):
-            furthest = best
-        elif not is_turn(curve, shape, furthest, alpha=STEP_BACK, most=1.0):
-            return False
-    return True
 
 
 def is_highest(curve: Curve, level: Any) -> bool:
@@ -217,51 +176,6 @@ def turns_back(curve: Curve, shape: Shape) -> bool:
         if (setbacks > min_size).any():
             return True
     return False
-
-
-def thresholds_of(partner: str, curves: dict[Any, Curve], shape: Shape) -> tuple[Threshold, ...]:
-    """Return the slice that changes first and the one that changes last, if they clearly differ.
-
-    The first slice must complete half of its change by the level after which the last slice makes
-    half of its change. On a fine axis, the result gives the level at which each of the two slices
-    crosses half of its change. These levels trace the boundary of a phase diagram, so they are
-    given for the two ends of the partner's range if those ends clearly differ.
-    """
-    changing = {level: curve for level, curve in curves.items() if confirms(curve, Kind(shape))}
-    if len(changing) < 2:
-        return ()
-    first, *_, last = changing
-    if len(changing[first].levels) < FINE:
-        return _earliest_and_latest(partner, changing)
-    ends = {level: changing[level] for level in (first, last)}
-    has_order = changing[first].surface.layout.factor(partner).is_number
-    thresholds = _earliest_and_latest(partner, ends) if has_order else ()
-    thresholds = thresholds or _earliest_and_latest(partner, changing)
-    return tuple(
-        threshold._replace(stretch=crossing(changing[threshold.level])) for threshold in thresholds
-    )
-
-
-def _earliest_and_latest(partner: str, changing: dict[Any, Curve]) -> tuple[Threshold, ...]:
-    early, late = (
-        [
-            Threshold(partner, level, stretch)
-            for level, curve in changing.items()
-            if (stretch := half_way(curve, part))
-        ]
-        for part in (Part.HALF_BY, Part.HALF_AFTER)
-    )
-    if not early or not late:
-        return ()
-    first = min(early, key=lambda threshold: threshold.stretch.end)
-    last = max(reversed(late), key=lambda threshold: threshold.stretch.start)
-    if first.stretch.end > last.stretch.start:
-        return ()
-    # Two straight lines both have half of their change on each side of the middle.
-    is_same = holds(first.stretch, changing[last.level], doubt=1) or holds(
-        last.stretch, changing[first.level], doubt=1
-    )
-    return () if is_same else (first, last)
 
 
 def strongest_of(

@@ -11,12 +11,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Mean
-from quorumlab.sim_core.inference.sweeps.shapes import (
-    Shape,
-)
-from quorumlab.sim_core.inference.sweeps.thresholds import (
-    Stretch,
-)
+from quorumlab.sim_core.inference.sweeps.shapes import Shape
 
 
 class Condition(NamedTuple):
@@ -33,14 +28,6 @@ class Strongest(NamedTuple):
     level: Any
     start: float
     end: float
-
-
-class Threshold(NamedTuple):
-    """The location of the change at one value or `Range` of a partner."""
-
-    factor: str
-    level: Any
-    stretch: Stretch
 
 
 @dataclass(frozen=True)
@@ -65,9 +52,6 @@ class CurveClaim:
     """Whether another value has a higher mean than `turn` in some slice, though not clearly so."""
     landmarks: tuple[Mean, ...] = ()
     """The means to quote: the ends and any turn, or else the lowest and the highest."""
-    stretches: tuple[Stretch, ...] = ()
-    thresholds: tuple[Threshold, ...] = ()
-    """The earliest and the latest threshold, if the slices change at different values."""
     strongest: Strongest | None = None
     has_waves: bool = False
     quoted_where: tuple[Condition, ...] = ()
@@ -83,29 +67,7 @@ class CurveClaim:
     @property
     def partners(self) -> set[str]:
         """The other factors that the claim names."""
-        named = {threshold.factor for threshold in self.thresholds}
-        return self.conditions | named | ({self.strongest.factor} if self.strongest else set())
-
-
-@dataclass(frozen=True)
-class MovingTurn:
-    """The best value of a factor follows a partner, as on a ridge."""
-
-    factor: str
-    shape: Shape
-    """`PEAKS` or `DIPS`."""
-    partner: str
-    first: tuple[Any, Any]
-    """The partner's lowest value or `Range`, and the best value there."""
-    last: tuple[Any, Any]
-    where: tuple[Condition, ...] = ()
-
-    @property
-    def partners(self) -> set[str]:
-        """The other factors that the claim names."""
-        return {self.partner} | {condition.factor for condition in self.where}
-
-    conditions = partners
+        return self.conditions | ({self.strongest.factor} if self.strongest else set())
 
 
 class Extreme(NamedTuple):
@@ -117,13 +79,10 @@ class Extreme(NamedTuple):
     value: float
 
 
-FactorClaim = CurveClaim | MovingTurn
-
-
 class Description(NamedTuple):
     """All claims about one outcome."""
 
-    claims: dict[str, list[FactorClaim]]
+    claims: dict[str, list[CurveClaim]]
     """The claims about each factor, with the strongest factor first."""
     extreme: Extreme | None
     """The highest or lowest point, which replaces an optimum that does not hold everywhere."""

@@ -74,22 +74,12 @@ class FactorEffect:
     """The shape that the effect seems to have, if its test has failed but it is still reported."""
     means: tuple[Mean, ...] = ()
     """For the effect of one factor: the mean at each of its values."""
-    jump: tuple[Any, Any] | None = None
-    """The values between which most of the change lies."""
     cautions: Cautions = ()
 
     @property
     def is_shown(self) -> bool:
         """Whether the effect is a finding."""
         return self.shape not in (Shape.NONE, Shape.UNCLEAR)
-
-    @property
-    def between(self) -> list[Any] | None:
-        """The values of `jump`, if they are neighbours."""
-        if self.jump is None or not self.is_shown:
-            return None
-        low, high = self.jump
-        return None if any(low < mean.level < high for mean in self.means) else [low, high]
 
 
 class TwoGroups(NamedTuple):

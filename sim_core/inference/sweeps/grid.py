@@ -51,9 +51,7 @@ from quorumlab.sim_core.inference.sweeps.lines import (
     varying_axes,
 )
 from quorumlab.sim_core.inference.sweeps.shapes import (
-    MONOTONE_SHAPES,
     Shape,
-    jump_of,
     landmarks_of,
     pairwise,
     shape_of,
@@ -330,17 +328,13 @@ class _Tests:
         levels = [factor.levels[code] for code in term.levels[0]]
         judged = self.surface.judged.combined(term.profile)
         shape = Shape.DIFFERS
-        jump = None
         if factor.is_number:
             shape = shape_of(judged, self._alpha, are_logarithms=self.surface.is_by_ratios)
-        if shape in MONOTONE_SHAPES:
-            jump = jump_of(profile, np.array(factor.positions)[term.levels[0]])
         lines = term.lines_through(landmarks_of(shape, judged.values))
         return replace(
             effect,
             shape=shape,
             means=tuple(map(Mean, levels, (profile.values * self._scale).tolist(), strict=True)),
-            jump=jump and (levels[jump[0]], levels[jump[1]]),
             cautions=self._cautions(lines),
         )
 

@@ -18,7 +18,6 @@ from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.sweeps.curve_claims import (
     Condition,
     CurveClaim,
-    FactorClaim,
 )
 from quorumlab.sim_core.inference.sweeps.effect import Block
 from quorumlab.sim_core.inference.sweeps.lines import Codes
@@ -27,16 +26,12 @@ from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES
 MAX_CLAIMS = 4
 
 
-def joined(of_blocks: Sequence[tuple[Block, list[FactorClaim]]], axis: int) -> list[FactorClaim]:
+def joined(of_blocks: Sequence[tuple[Block, list[CurveClaim]]], axis: int) -> list[CurveClaim]:
     """Return the claims about a factor, given those of each of its blocks."""
     all_claims = [claim for _, claims in of_blocks for claim in claims]
     if len(of_blocks) < 2:
         return all_claims
-    plain_claims = [
-        claim
-        for claim in all_claims
-        if isinstance(claim, CurveClaim) and not claim.where and not claim.is_average
-    ]
+    plain_claims = [claim for claim in all_claims if not claim.where and not claim.is_average]
     shapes = {claim.shape for claim in plain_claims}
     do_all_agree = len(plain_claims) == len(of_blocks) and len(shapes) == 1
     if do_all_agree and len(plain_claims) > 2 and plain_claims[0].shape in MONOTONE_SHAPES:
@@ -60,15 +55,13 @@ def joined(of_blocks: Sequence[tuple[Block, list[FactorClaim]]], axis: int) -> l
     return [block_claims[place] for place in kept]
 
 
-def _within(claim: FactorClaim, conditions: Sequence[Condition]) -> FactorClaim:
+def _within(claim: CurveClaim, conditions: Sequence[Condition]) -> CurveClaim:
     named = {condition.factor for condition in claim.where}
     where = (
         *(condition for condition in conditions if condition.factor not in named),
         *claim.where,
     )
-    if isinstance(claim, CurveClaim):
-        return replace(claim, where=where, is_only_there=False)
-    return replace(claim, where=where)
+    return replace(claim, where=where, is_only_there=False)
 
 
 def conditions_of_block(

@@ -36,8 +36,9 @@ from quorumlab.sim_core.inference.sweeps.shapes import (
     pairwise,
 )
 from quorumlab.sim_core.inference.sweeps.surface import Curve, Surface
-from quorumlab.sim_core.inference.sweeps.thresholds import FINE
 
+FINE = 9
+"""A numeric factor is *fine* if it has at least this many values."""
 N_RANGES = 5
 
 

@@ -52,12 +52,7 @@ from quorumlab.sim_core.inference.sweeps.estimates import (
 )
 from quorumlab.sim_core.inference.sweeps.layout import FEWEST_SCATTERED, Layout
 from quorumlab.sim_core.inference.sweeps.lines import Codes
-from quorumlab.sim_core.inference.sweeps.shapes import (
-    MONOTONE_SHAPES,
-    Shape,
-    jump_of,
-    shape_of,
-)
+from quorumlab.sim_core.inference.sweeps.shapes import Shape, shape_of
 from quorumlab.sim_core.results.events import ROUNDING, Values, is_constant, scale_of
 
 Parts = dict[tuple[int, ...], Values]
@@ -237,9 +232,6 @@ class _Means:
                 effect, shape=Shape.NONE if is_small else Shape.UNCLEAR, is_small=is_small
             )
         shape = shape_of(profile, self._column.alpha) if factor.is_number else Shape.DIFFERS
-        if shape in MONOTONE_SHAPES:
-            jump = jump_of(profile, np.array(factor.positions)[middles])
-            effect = replace(effect, jump=jump and (levels[jump[0]], levels[jump[1]]))
         ends = (self._labels[place] for place in (residual.argmin(), residual.argmax()))
         return replace(
             effect,

@@ -44,10 +44,6 @@ SECOND_TURN = 0.12
 """A curve is not a simple peak if it also sinks this share of its range below both its ends."""
 MONOTONE = 0.7
 """Share of the variance of the means that a curve without turns must explain."""
-STEEP = 1.5
-"""A jump changes this many times as much as a straight line would."""
-CLEAR = 3.5
-"""A jump also exceeds that line by this many standard errors of a typical step."""
 
 
 class Shape(StrEnum):
@@ -139,27 +135,6 @@ def _are_shown(moves: Estimates, alpha: float) -> np.typing.NDArray[np.bool_]:
 def _rises(means: Values) -> bool:
     rising = (np.maximum.accumulate(means) + np.minimum.accumulate(means[::-1])[::-1]) / 2
     return bool(((means - rising) ** 2).mean() < (1 - MONOTONE) * means.var())
-
-
-def jump_of(profile: Estimates, levels: Values) -> tuple[int, int] | None:
-    """Return the closest two indices that enclose most of a rise or fall, if that part is steep."""
-    means = profile.values
-    n_levels = len(levels)
-    sign = np.sign(means[-1] - means[0])
-    total_change = np.ptp(means)
-    error = np.median(np.linalg.norm(np.diff(profile.noise), axis=0))
-    for width in range(1, max(1, (n_levels - 1) // 3) + 1):
-        changes = sign * (means[width:] - means[:-width])
-        first = int(changes.argmax())
-        last = first + width
-        if changes[first] > total_change * (1 / 2 if width == 1 else 2 / 3):
-            linear_share = max(
-                width / (n_levels - 1), (levels[last] - levels[first]) / np.ptp(levels)
-            )
-            is_clear = changes[first] - linear_share * total_change > CLEAR * error
-            if is_clear and changes[first] >= STEEP * linear_share * total_change:
-                return first, last
-    return None
 
 
 def landmarks_of(shape: Shape, means: Values) -> list[int]:

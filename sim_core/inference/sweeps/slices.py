@@ -10,7 +10,7 @@ shape are joined into one claim.
     slices of dose                                   claims
     treated=false: flat; true: rises                 rises only where treated is true
     age=20: rises; 40: rises; 60: peaks at 3         rises where age is 20 to 40; peaks at 3 where it is 60
-    peaks at 1, 2, 3 for demand=1, 2, 3              peaks at a higher value as demand rises
+    demand=1 to 5: each peaks at another stock       none: the answer says that the two interact
 
 Each claim is then checked in all slices of its region, including the slices of factors that are
 only suspected to interact. If a slice cannot confirm the claim, the claim says "on average". If the
@@ -20,12 +20,11 @@ over the values within a range.
 `_Describer.claims` takes these steps for one factor in one block, and `joining.py` joins the blocks:
 
 1. `_kinds` gives each slice a `Kind`: its shape, and the level of its peak or dip.
-2. `_by_slices` tries the simplest description first: one claim for the whole grid, then a turn that
-   moves with a partner, and then one claim for each kind. The region of such a claim is a *box*,
-   which is a set of levels of each partner. The box grows from the strongest slice of that kind
-   (`_box`).
+2. `_by_slices` tries the simplest description first: one claim for the whole grid, and then one
+   claim for each kind. The region of such a claim is a *box*, which is a set of levels of each
+   partner. The box grows from the strongest slice of that kind (`_box`).
 3. `_claim` checks the claim in the slices of its region, and weakens the claim if the slices do not
-   support it. It then adds the location of the change (`thresholds.py`).
+   support it.
 """
 
 from __future__ import annotations
@@ -39,17 +38,14 @@ import numpy as np
 from quorumlab.sim_core.inference.sweeps.curve_checks import (
     NOTABLE,
     Kind,
-    best_level,
     confirms,
     contradicts,
     is_highest,
     is_steady,
     is_turn,
     is_within,
-    moves_steadily,
     p_of_any_change,
     strongest_of,
-    thresholds_of,
     turn_of,
     turns_back,
     without_doubtful_turn,
@@ -59,8 +55,6 @@ from quorumlab.sim_core.inference.sweeps.curve_claims import (
     CurveClaim,
     Description,
     Extreme,
-    FactorClaim,
-    MovingTurn,
 )
 from quorumlab.sim_core.inference.sweeps.effect import (
     Block,
@@ -82,12 +76,6 @@ from quorumlab.sim_core.inference.sweeps.shapes import (
 )
 from quorumlab.sim_core.inference.sweeps.slicing import Place, Slicing
 from quorumlab.sim_core.inference.sweeps.surface import Curve, Surface
-from quorumlab.sim_core.inference.sweeps.thresholds import (
-    FLAT_PARTS,
-    holds,
-    jump_beside_a_turn,
-    stretches_of,
-)
 from quorumlab.sim_core.results.events import ROUNDING
 
 MAY_INTERACT = 0.15
@@ -99,7 +87,6 @@ FLAT = 0.15
 DOUBT = 0.4
 """A rise is "overall" unless an interval with this error rate rules out a setback."""
 MAX_CLAIMS = 3
-FEWEST_ON_A_RIDGE = 3
 MAX_QUOTED_PARTS = 6
 
 
@@ -107,7 +94,7 @@ def description_of(sweep: Sweep, response: Response) -> Description:
     """Return the claims about each factor of a grid that matters."""
     if response.surface is None:
         return Description({}, None)
-    claims: dict[str, list[FactorClaim]] = {}
+    claims: dict[str, list[CurveClaim]] = {}
     condition_factors: set[str] = set()
     for axis in sweep.axes(response):
         name = sweep.layout.factors[axis].name
@@ -122,31 +109,29 @@ def description_of(sweep: Sweep, response: Response) -> Description:
             condition_factors.update(
                 factor for claim in factor_claims for factor in claim.conditions
             )
-    all_claims = [claim for factor_claims in claims.values() for claim in factor_claims]
-    turn_shapes = [claim.shape for claim in all_claims if isinstance(claim, MovingTurn)]
-    # The mean curve of such a factor may have a turn that not all of its slices share.
-    averaged_factors = [
-        claim.factor
-        for claim in all_claims
-        if isinstance(claim, CurveClaim) and claim.is_average and claim.turn is None
+    # The mean curve of a factor may have a turn that not all of its slices share.
+    turn_shapes = [
+        response.effects[axis].shape
+        for axis in sweep.axes(response)
+        if response.effects[axis].shape in TURNS and _hides_turn(claims_on(response, axis))
     ]
-    mean_shapes = [response.effects[sweep.layout.axis(name)].shape for name in averaged_factors]
-    turn_shapes += [shape for shape in mean_shapes if shape in TURNS]
     return Description(
         claims, _extreme_of(response.surface, turn_shapes[0]) if turn_shapes else None
     )
 
 
-def _is_plain(claim: FactorClaim) -> bool:
+def _hides_turn(claims: Sequence[CurveClaim]) -> bool:
+    return not claims or any(claim.is_average and claim.turn is None for claim in claims)
+
+
+def _is_plain(claim: CurveClaim) -> bool:
     """Return whether a claim has no conditions, and holds in each slice or gives a direction."""
-    if not isinstance(claim, CurveClaim) or claim.where:
+    if claim.where:
         return False
     return not claim.is_average or claim.shape in MONOTONE_SHAPES
 
 
-def _without_repeats(
-    claim: FactorClaim, earlier_claims: dict[str, list[FactorClaim]]
-) -> FactorClaim:
+def _without_repeats(claim: CurveClaim, earlier_claims: dict[str, list[CurveClaim]]) -> CurveClaim:
     """Describe an interaction only once, with the first of its two factors."""
     described_partners = {
         name
@@ -154,16 +139,12 @@ def _without_repeats(
         for earlier_claim in factor_claims
         if claim.factor in earlier_claim.partners
     }
-    if (
-        isinstance(claim, MovingTurn)
-        or not claim.partners - claim.conditions <= described_partners
-        or not described_partners
-    ):
+    if not claim.partners - claim.conditions <= described_partners or not described_partners:
         return claim
-    return replace(claim, strongest=None, thresholds=())
+    return replace(claim, strongest=None)
 
 
-def claims_on(response: Response, axis: int) -> list[FactorClaim]:
+def claims_on(response: Response, axis: int) -> list[CurveClaim]:
     """Return the claims about one factor.
 
     The list is empty if the factor has no finding, or no finding with a shape.
@@ -171,7 +152,7 @@ def claims_on(response: Response, axis: int) -> list[FactorClaim]:
     return joined(_claims_of_blocks(response, axis), axis)
 
 
-def _claims_of_blocks(response: Response, axis: int) -> list[tuple[Block, list[FactorClaim]]]:
+def _claims_of_blocks(response: Response, axis: int) -> list[tuple[Block, list[CurveClaim]]]:
     blocks = [block for block in response.blocks if axis in block.axes]
     for block in blocks:
         if axis not in block.claims:
@@ -237,24 +218,24 @@ class _Describer:
         (name,) = set(pair.factors) - {self._factor.name}
         return self._surface.layout.axis(name)
 
-    def claims(self) -> list[FactorClaim]:
+    def claims(self) -> list[CurveClaim]:
         has_own = self._own.is_shown or self._own.unconfirmed is not None
         mean_curve = self._surface.curve(self._axis, self._everywhere)
         if mean_curve is None or not (has_own or self._partners):
             return []
-        claims: list[FactorClaim] = []
+        claims: list[CurveClaim] | None = []
         # If all partners together give too many shapes, the strongest partner alone may suffice.
         for partners in filter(None, dict.fromkeys([(*self._partners,), (*self._partners[:1],)])):
             claims = self._by_slices(partners, has_own=has_own)
             if claims:
                 return claims
-        if has_own:
-            shape = without_doubtful_turn(mean_curve, self._own.unconfirmed or self._own.shape)
-            claims = [self._claim(Kind(shape, turn_of(mean_curve, shape)), mean_curve, ())]
-        return claims
+        if claims is None or not has_own:  # the mean of a ridge has the shape of none of its slices
+            return []
+        shape = without_doubtful_turn(mean_curve, self._own.unconfirmed or self._own.shape)
+        return [self._claim(Kind(shape, turn_of(mean_curve, shape)), mean_curve, ())]
 
-    def _by_slices(self, partners: Sequence[int], *, has_own: bool) -> list[FactorClaim]:
-        """Return a claim for each shape among the slices, or no claims if one curve suffices."""
+    def _by_slices(self, partners: Sequence[int], *, has_own: bool) -> list[CurveClaim] | None:
+        """Return a claim for each shape among the slices, or None if the shapes are too many."""
         slices = self._slicing.curves(partners)
         kinds = self._kinds(slices)
         clear_kinds = {
@@ -276,10 +257,8 @@ class _Describer:
             claim = self._claim(next(iter(distinct_kinds)), mean_curve, ())
             if claim.turn is not None or claim.shape in MONOTONE_SHAPES:
                 return [claim]
-        if len(partners) == 1 and (moving_turn := self._moving_turn(partners[0], slices, kinds)):
-            return [moving_turn]
-        if len(distinct_kinds) > MAX_CLAIMS and len(partners) > 1:
-            return []
+        if len(distinct_kinds) > MAX_CLAIMS and (len(partners) > 1 or self._factor.is_number):
+            return None
         boxed_claims = []
         strongest_first = sorted(
             clear_kinds, key=lambda place: -np.ptp(slices[place].judged.values)
@@ -404,13 +383,14 @@ class _Describer:
         if turn is not None:
             places[1] = curve.levels.index(turn)
         levels = [curve.levels[place] for place in places]
+        quoted = curve.quoted(places)
         claim = CurveClaim(
             self._factor.name,
             shape,
             where,
             is_average=is_average,
             turn=turn,
-            landmarks=tuple(map(Mean, levels, curve.quoted(places), strict=True)),
+            landmarks=tuple(map(Mean, levels, quoted, strict=True)) if quoted else (),
             has_waves=shape == Shape.DIFFERS
             and self._factor.is_number
             and has_waves(curve.judged.values),
@@ -427,28 +407,13 @@ class _Describer:
             )
             claim = replace(claim, has_close_rival=not is_always_highest)
         if shape in MONOTONE_SHAPES:
-            stretches = [] if is_pieced else stretches_of(curve)
-            if checked_axes:
-                changing_slices = [
-                    slice_curve for slice_curve in slices if confirms(slice_curve, kind)
-                ]
-                stretches = [
-                    stretch
-                    for stretch in stretches
-                    if changing_slices
-                    and all(holds(stretch, slice_curve, doubt=1) for slice_curve in changing_slices)
-                ]
             # A claim about the average says nothing about setbacks in single slices.
             are_slices_steady = is_average or all(
                 is_steady(slice_curve, shape, 1) for slice_curve in slices
             )
             is_monotone = are_slices_steady and is_steady(curve, shape, DOUBT)
-            claim = replace(claim, stretches=tuple(stretches), is_overall=not is_monotone)
-        elif is_confirmed and self._factor.is_number:
-            jump = jump_beside_a_turn(curve)
-            if jump and all(holds(jump, slice_curve, doubt=1) for slice_curve in slices):
-                claim = replace(claim, stretches=(jump,))
-        return self._with_differences(claim, curve, (places[0], places[-1]))
+            claim = replace(claim, is_overall=not is_monotone)
+        return self._with_strongest(claim, curve, (places[0], places[-1]))
 
     def _of_each_part(self, curve: Curve) -> tuple[Mean, ...]:
         """Return the means of a few scenarios, unless some of their points have no result."""
@@ -473,10 +438,8 @@ class _Describer:
         lines = self._slicing.within(others, curve.cells)
         return any(contradicts(line, kind, self._alpha / len(lines)) for line in lines)
 
-    def _with_differences(
-        self, claim: CurveClaim, curve: Curve, ends: tuple[int, int]
-    ) -> CurveClaim:
-        """Add how slices with the same shape differ: in the location of the change, or its size."""
+    def _with_strongest(self, claim: CurveClaim, curve: Curve, ends: tuple[int, int]) -> CurveClaim:
+        """Add the slice with the largest change, if slices of the same shape differ in size."""
         if claim.shape in TURNS or (claim.shape == Shape.DIFFERS and self._factor.is_number):
             return claim
         for partner in self._partners:
@@ -491,74 +454,11 @@ class _Describer:
                 slice_curve.levels != curve.levels for slice_curve in curves.values()
             ):
                 continue
-            is_only_partner = len(self._partners) == 1
-            if is_only_partner and (thresholds := thresholds_of(factor.name, curves, claim.shape)):
-                flat_stretches = [
-                    stretch for stretch in claim.stretches if stretch.part in FLAT_PARTS
-                ]
-                return replace(claim, thresholds=thresholds, stretches=tuple(flat_stretches))
             has_ranges = is_fine(self._surface, partner)
             strongest = strongest_of(factor.name, curves, ends, self._alpha, has_ranges=has_ranges)
             if strongest:
                 return replace(claim, strongest=strongest)
         return claim
-
-    def _moving_turn(
-        self, partner: int, slices: dict[Place, Curve], kinds: dict[Place, Kind]
-    ) -> MovingTurn | None:
-        """Return a turn that moves in one direction as a numeric partner increases.
-
-        A slice whose turn lies at the edge of the grid appears as a rise or a fall.
-        """
-        partner_factor = self._factors[partner]
-        shapes = {kind.shape for kind in kinds.values()}
-        turn_shapes = shapes & set(TURNS)
-        where: tuple[Condition, ...] = ()
-        if turn_shapes and is_fine(self._surface, partner):
-            # A ridge may fade out towards an end of the partner's range, and noise may blur it in
-            # between.
-            shapes &= {*TURNS, *MONOTONE_SHAPES}
-            clear_places = [place for place, kind in kinds.items() if kind.shape in shapes]
-            ridge_slices = {
-                place: curve
-                for place, curve in slices.items()
-                if clear_places[0] <= place <= clear_places[-1]
-            }
-            if len(ridge_slices) < FEWEST_ON_A_RIDGE:
-                return None
-            if len(ridge_slices) < len(slices):
-                levels = self._slicing.levels(partner, [part for (part,) in ridge_slices])
-                where = (Condition(partner_factor.name, levels),)
-            slices = ridge_slices
-        if (
-            len(turn_shapes) != 1
-            or not partner_factor.is_number
-            or not shapes <= {*turn_shapes, *MONOTONE_SHAPES}
-        ):
-            return None
-        if len({tuple(curve.levels) for curve in slices.values()}) > 1:
-            return None  # the best value of a shorter slice may only be its end
-        (shape,) = turn_shapes
-        best_levels = [best_level(curve, shape) for curve in slices.values()]
-        n_inner_turns = len({kind.turn for kind in kinds.values()} - {None})
-        is_steady = best_levels in (sorted(best_levels), sorted(best_levels, reverse=True))
-        if is_fine(self._surface, self._axis):  # noise often moves a turn to a neighbouring value
-            is_steady = moves_steadily(list(slices.values()), shape)
-        if not is_steady or (n_inner_turns < 2 and len(set(best_levels)) < 3):
-            return None
-        checked_axes = [*self._partners, *self._suspects]
-        ordered_slices = [*slices.items()]
-        end_turns = []
-        for (code,), curve in (ordered_slices[0], ordered_slices[-1]):
-            end_slices = self._slicing.within(checked_axes, curve.cells)
-            if not end_slices or not all(
-                is_turn(slice_curve, shape, best_level(curve, shape)) for slice_curve in end_slices
-            ):
-                return None
-            end_turns.append((self._slicing.value(partner, code), best_level(curve, shape)))
-        return MovingTurn(
-            self._factor.name, shape, partner_factor.name, end_turns[0], end_turns[1], where
-        )
 
 
 def _is_in(place: Place, box: Sequence[Sequence[int]]) -> bool:

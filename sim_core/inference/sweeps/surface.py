@@ -120,11 +120,6 @@ class Curve:
         return [self.factor.levels[code] for code in self.term.levels[0]]
 
     @property
-    def positions(self) -> Values:
-        """The values of the factor as finite numbers."""
-        return np.array(self.factor.positions)[self.term.levels[0]]
-
-    @property
     def has_several_lines(self) -> bool:
         """Whether the curve averages over several lines of the grid."""
         return len(np.unique(self.term.groups)) > 1

@@ -20,7 +20,6 @@ from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.methods.sweep.closer import closer_look
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.results.records.record import metric_names
@@ -30,7 +29,6 @@ from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.settings.metrics.meanings import directed
-from quorumlab.sim_core.system.machine import shell
 
 MAX_COMPARISONS = 2_000
 """Most comparisons made at the end of an experiment. This many take a few seconds."""
@@ -176,13 +174,9 @@ class SweepMethod(Method):
     def _next_steps(self, so_far: History, report: Report | None) -> Iterator[NextStep]:
         if self.config.design.kind == "one_at_a_time":
             yield NextStep("which factors matter:", ("sensitivity", so_far.name))
-        if report and report.sweep and report.is_sweep:
-            python = getattr(self.config, "python", None)  # the stored command leaves it out
-            command = self.config.output.command
-            if python:
-                command += " " + shell.quote(f"python={python}")
-            yield from closer_look(report.sweep, command)
-        elif report or (len(so_far.labels) > 1 and not self._is_sampled):
+        if report and report.is_sweep:
+            return
+        if report or (len(so_far.labels) > 1 and not self._is_sampled):
             yield NextStep("next:", ("compare", so_far.name))
 
 

@@ -24,7 +24,6 @@ from itertools import compress
 import numpy as np
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.inference.sweeps.curve_claims import MovingTurn
 from quorumlab.sim_core.inference.sweeps.ranges import Range
 from quorumlab.sim_core.inference.sweeps.slices import description_of
 from tests.support.statistics.sweeps import grid, report_of, runs_of
@@ -246,15 +245,6 @@ def _interact(surface, first, second):
 def _faults_of(surface, claim):
     everywhere, surface = surface, surface.along(claim.factor, claim.where)
     levels = surface.levels[claim.factor]
-    if isinstance(claim, MovingTurn):
-        sign = 1 if claim.shape == "peaks" else -1
-        for value, best in (claim.first, claim.last):
-            lines = sign * surface.judged(_at(surface, claim, claim.partner, value))
-            if isinstance(value, Range):
-                lines = lines.mean(axis=0, keepdims=True)
-            if not all(_is_best(line, levels.index(best)) for line in lines):
-                yield "moving turn"
-        return
     lines = _whole_lines(surface, claim.factor, claim.where)
     if claim.is_average:  # every line counts in a mean, and not only those that happen to be whole
         lines = surface.lines(claim.factor, claim.where)
@@ -268,15 +258,6 @@ def _faults_of(surface, claim):
         every, own = (_changes(everywhere, claim.factor, where) for where in ((), claim.where))
         if (every > FLAT_LINE * every.max()).sum() > (own > FLAT_LINE * every.max()).sum():
             yield "only"
-    changing = lines[np.ptp(lines, axis=1) > FLAT_LINE * np.ptp(lines, axis=1).max()]
-    for stretch in claim.stretches:
-        own = lines.mean(axis=0, keepdims=True) if claim.is_average else changing
-        if not all(_has_stretch(line, stretch, levels) for line in own):
-            yield str(stretch.part)
-    for each in claim.thresholds:
-        line = _at(surface, claim, each.factor, each.level).mean(axis=0)
-        if not _has_stretch(line, each.stretch, levels):
-            yield "threshold"
     if (most := claim.strongest) is not None:
         allowed = dict(claim.where).get(most.factor, surface.levels[most.factor])
         slices = {x: _at(surface, claim, most.factor, x) for x in (*allowed, most.level)}
@@ -345,20 +326,6 @@ def _has_shape(line, claim, levels):
     return claim.turn is None or _is_best(line, levels.index(claim.turn))
 
 
-def _has_stretch(line, stretch, levels):
-    part = line[levels.index(stretch.start) : levels.index(stretch.end) + 1]
-    whole = line[-1] - line[0]
-    if stretch.part == "jump":
-        return np.ptp(part) >= 0.5 * np.ptp(line) > 0
-    if stretch.part == "half near":  # the half is reached within one value, give or take the slack
-        end = levels.index(stretch.end)
-        done = (line[max(end - 1, 0) : end + 2] - line[0]) / (whole or np.nan)
-        return done.min() - SLACK <= 0.5 <= done.max() + SLACK
-    if stretch.part.startswith("flat"):
-        return np.ptp(part) <= SLACK * abs(whole)
-    return abs(whole) > 1e-9 and (part[-1] - part[0]) / whole >= 0.5 - SLACK / 2
-
-
 def rates(n_surfaces, first_seed=0, *, show=False, has_parts=False, is_fine=False):
     """Return how many answers have a false claim, and counts of what was claimed."""
     counts = Counter()
@@ -368,20 +335,9 @@ def rates(n_surfaces, first_seed=0, *, show=False, has_parts=False, is_fine=Fals
         counts["false answers"] += bool(set(false) - {"missed"})
         counts.update(f"false: {kind}" for kind in set(false))
         counts["with an effect"] += bool(np.ptp(surface.truth))
-        counts["with a claim"] += bool(claims)
+        counts["with a claim"] += bool(claims) or "together" in text
         for claim in claims:
-            if isinstance(claim, MovingTurn):
-                counts["claims: moving turn"] += 1
-                continue
-            fields = (
-                "where",
-                "is_only_there",
-                "is_average",
-                "is_overall",
-                "stretches",
-                "thresholds",
-                "strongest",
-            )
+            fields = "where", "is_only_there", "is_average", "is_overall", "strongest"
             counts.update(
                 ["claims", *(f"claims: {name}" for name in fields if getattr(claim, name))]
             )

@@ -93,7 +93,6 @@ def rates(shape, n_grids, seed=1):
         counts.update({name for effect in response.shown for name in effect.factors})
         counts[str(response.effects[0].shape)] += 1
         counts["any"] += bool(response.shown)
-        counts["jump"] += bool(response.effects[0].between)
         counts["two outcomes"] += bool(response.groups)
         counts["caution"] += any(effect.cautions for effect in response.shown)
     return Counter({name: n / n_grids for name, n in sorted(counts.items()) if n})

@@ -54,7 +54,7 @@ files:
     'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
     'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', correction,
-    effects, 'effects[].between', 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
+    effects, 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
     'effects[].shape', 'effects[].share', experiments, family, means, outcomes, percentiles, power, rankings, smallest_effect,
     smallest_effect.relative, tradeoff, uncertainty, warnings]
   export/config.yaml: []
@@ -133,7 +133,7 @@ files:
     'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
     'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', correction,
-    effects, 'effects[].between', 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
+    effects, 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
     'effects[].shape', 'effects[].share', experiments, family, means, outcomes, percentiles, power, rankings, smallest_effect,
     smallest_effect.relative, tradeoff, uncertainty, warnings]
   results/config.yaml: []

@@ -4,7 +4,6 @@ import base64
 import io
 import json
 import re
-import shlex
 
 import numpy as np
 import pytest
@@ -83,7 +82,7 @@ def test_methods_give_the_parts_of_a_study(tmp_path, monkeypatch):
 
 def test_every_way_of_asking_gets_the_same_answer(swept):
     answer, results = (
-        "cases rises with script.x (2 to 102), mostly between 0.5 and 0.75",
+        "cases rises with script.x (2 to 102)",
         quorumlab.load("e"),
     )
     results.runs[["script.x", "replicate", "cases"]].to_csv("runs.csv", index=False)
@@ -95,7 +94,7 @@ def test_every_way_of_asking_gets_the_same_answer(swept):
         assert answer in output.replace("\\", "")
     stored = json.loads((results.folder / "comparison.json").read_text())
     assert stored["effects"] == results.effects.to_dict("records")
-    assert (stored["effects"][0]["between"], len(stored["comparisons"])) == ([0.5, 0.75], 4)
+    assert stored["comparisons"] == []
     assert len(swept.partition("analysing the results\n")[2].splitlines()) <= 40
     assert texts_in(results.plot())[:6] == ["0", "0.25", "0.5", "0.75", "1", "script.x"]
 
@@ -105,18 +104,6 @@ def test_prefect_gets_the_figure_of_the_answer(tmp_path, monkeypatch):
     outcome = run_inline(tmp_path, *STUDY, *GRID, "output.tables=true", "output.plots=true")
     sent = base64.b64decode(inline_figure(outcome).removeprefix("data:image/png;base64,"))
     assert sent == (tmp_path / "experiments/e/plots/over_cases.png").read_bytes()
-
-
-def test_closer_look_does_not_turn_the_base_value_of_a_design_into_a_list(tmp_path, monkeypatch):
-    install(monkeypatch, jump)
-    monkeypatch.chdir(tmp_path)
-    design = ("design=one_at_a_time", GRID[1], "script.x=0")
-    assert "to look closer, sweep script.x over" in call("run", *STUDY, *design, *QUICK).out
-
-
-def test_closer_look_can_be_followed(swept):
-    _, *words = shlex.split(swept.partition("look closer:")[2])
-    assert "mostly between 0.6 and 0.65" in call(*words, *QUICK).out
 
 
 @pytest.mark.parametrize(

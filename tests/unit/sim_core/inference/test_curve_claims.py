@@ -27,16 +27,13 @@ def test_claims_hold_on_drawn_surfaces():
     assert found["claims: where"] > 10
 
 
-@pytest.mark.parametrize(
-    ("sign", "turn", "most"), [(1, "peaks", "highest"), (-1, "dips", "lowest")]
-)
-def test_ridge_names_its_direction_and_its_top(sign, turn, most):
+@pytest.mark.parametrize(("sign", "most"), [(1, "highest"), (-1, "lowest")])
+def test_ridge_gets_its_top_and_no_direction(sign, most):
     def profit(stock, demand):
         return sign * (3 * (stock + demand) - 4 * (stock - demand) ** 2)
 
     assert sentence(profit, 0, stock=FIVE, demand=FIVE) == (
-        f"y {turn} at a higher stock as demand rises (at 1 where demand is 1, and at 5 where it "
-        f"is 5); is {most} at stock 5, demand 5 ({30 * sign})"
+        f"y depends on demand and stock together; is {most} at stock 5, demand 5 ({30 * sign})"
     )
 
 
@@ -72,24 +69,6 @@ def test_powers_of_ten_count_by_their_ratios():
     )
     runs = runs_of(lambda _, rate: loss[rate] * rng.normal(1, 0.03), grid(rate=loss))
     assert answer_of(report_of(runs)).texts[0].startswith("y dips near rate 0.001")
-
-
-@pytest.mark.parametrize(
-    ("means", "words"),
-    [
-        ([0, 30, 55, 80, 100, 100, 100, 100], "half of it by 2, flat from 4 on"),
-        ([0, 0, 0, 0, 20, 45, 70, 100], "flat up to 3, half of it after 5"),
-        ([0, 5, 10, 40, 70, 80, 90, 100], "mostly between 2 and 4"),
-    ],
-)
-def test_where_the_change_happens(means, words):
-    assert f"rises with a (0 to 100), {words}" in sentence(lambda a: means[a], 0, a=range(8))
-
-
-@pytest.mark.parametrize("speeds", [[1.1, 1.2, 1.5, 2, 3], [0.003, 0.03, 0.3, 1, 2, 3]])
-def test_straight_line_over_uneven_values_has_no_threshold(speeds):
-    found = sentence(lambda speed: 10 * speed, 0, speed=speeds)
-    assert found == f"y rises with speed ({10 * speeds[0]:g} to 30)"
 
 
 def test_means_of_one_extended_line_say_which_line():
@@ -138,11 +117,6 @@ def test_sweep_names_the_points_that_trade_and_not_one_of_many_dominated():
     )
 
 
-def test_peak_with_a_jump():
-    means = [0, 1, 100, 97, 90, 80, 70]
-    assert sentence(lambda a: means[a], 0, a=range(7)).endswith("with a jump between 1 and 2")
-
-
 def test_large_setback_is_no_rise():
     rng, means = np.random.default_rng(3), np.array([0, 60, 160, 120, 100, 95, 90])
     for _ in range(10):
@@ -150,22 +124,9 @@ def test_large_setback_is_no_rise():
         assert "rises" not in answer_of(report_of(runs)).texts[0]
 
 
-def test_straight_line_has_no_threshold():
-    assert sentence(lambda a: 10 * a, 0, a=range(11)) == "y rises with a (0 to 100)"
-
-
-def test_which_curve_falls_first():
-    found = sentence(lambda cars, noise: 40.0 * (cars < 7 - 4 * noise), cars=range(9), noise=[0, 1])
-    assert (
-        "sooner where noise is 1 (half of it by about 3) than where it is 0 (half of it by about 7)"
-        in found
-    )
-
-
 def test_infinity_is_the_largest_value():
     found = sentence(lambda beds: min(beds, 20), 0, beds=[10, math.inf, 5, 20, 100])
-    assert found.startswith("y rises with beds (5 to 20)")
-    assert found.endswith("flat from 20 on")
+    assert found == "y rises with beds (5 to 20)"
 
 
 def test_three_factors_that_interact_only_together():

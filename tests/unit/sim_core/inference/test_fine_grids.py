@@ -29,25 +29,19 @@ def boundary(field):
 
 
 @pytest.mark.parametrize(("replicates", "shares_seeds"), [(3, True), (3, False), (1, False)])
-def test_boundary_is_given_at_both_ends_of_the_other_factor(replicates, shares_seeds):
+def test_phase_diagram_gets_a_direction_and_no_list_of_values(replicates, shares_seeds):
     def order(heat, field):
         return 1 / (1 + math.exp(heat - boundary(field)))
 
     text = answer(order, 0.04, replicates, shares_seeds=shares_seeds)
     assert text.startswith("y falls")
-    found = re.findall(r"is (\d+) to (\d+) \(half of it by about (\d+)\)", text)
-    assert [(low, high) for low, high, _ in found] == [("16", "19"), ("0", "3")]
-    for low, high, half in found:
-        assert int(half) == pytest.approx(boundary((int(low) + int(high)) / 2), abs=1)
     assert not re.search(r"\d, \d+,? ", text)
 
 
-def test_ridge_is_followed_through_noise():
+def test_noisy_ridge_gets_no_direction():
     text = answer(lambda heat, field: math.exp(-((heat - boundary(field)) ** 2) / 18), 0.1)
-    assert "peaks at a lower heat as field rises" in text
-    (first, low), (last, high) = re.findall(r"at (\d+) where (?:field|it) is (\d+)", text)
-    assert int(first) == pytest.approx(boundary(int(low) + 1), abs=2)
-    assert int(last) == pytest.approx(boundary(int(high) + 1), abs=2)
+    assert text.startswith("y depends on heat and field together")
+    assert not re.search("rises|falls", text)
 
 
 @pytest.mark.parametrize("start", [1, 7, 13])

@@ -48,19 +48,19 @@ def said(runs, **question):
 
 @pytest.mark.parametrize("how", [{}, {"shares_seeds": False}, {"sd": 0}, {"replicates": 1}])
 @pytest.mark.parametrize(
-    ("mean", "shape", "between"),
+    ("mean", "shape"),
     [
-        (lambda a: 2 * a, "rises", None),
-        (lambda a: 20 * (a < 4), "falls", [3, 4]),
-        (lambda a: 3 * min(a, 5), "rises", None),
-        (lambda a: -((a - 3) ** 2), "peaks", None),
-        (lambda a: 4 * abs(a - 6), "dips", None),
-        (lambda a: 9 * math.sin(a * math.pi / 4), "differs", None),
+        (lambda a: 2 * a, "rises"),
+        (lambda a: 20 * (a < 4), "falls"),
+        (lambda a: 3 * min(a, 5), "rises"),
+        (lambda a: -((a - 3) ** 2), "peaks"),
+        (lambda a: 4 * abs(a - 6), "dips"),
+        (lambda a: 9 * math.sin(a * math.pi / 4), "differs"),
     ],
 )
-def test_shape_of_a_curve(mean, shape, between, how):
+def test_shape_of_a_curve(mean, shape, how):
     found = effects(noisy(mean, LINE[::-1], **how))["a"]
-    assert (found["shape"], found["between"]) == (shape, between)
+    assert found["shape"] == shape
     assert (found["p_holm"] is None) == ("sd" in how or "replicates" in how)
 
 
@@ -154,7 +154,7 @@ def curve(*means, **options):
     [
         (
             curve(0, 0, 0, 100, 100, 100, sd=0, replicates=1),
-            "rises with a (0 to 100), mostly between 2 and 3",
+            "rises with a (0 to 100)",
         ),
         (curve(0, 2, 37, 100, 37, 2, 0, sd=0, replicates=1), "peaks near a 3"),
         (curve(10, 3, 1, 4, 30, 1000), "dips near a 2"),
@@ -226,10 +226,7 @@ def test_quiet_end_of_a_curve_is_evidence():
         lambda k, load: luck[k] ** (load**9) * load / (1 - load),
         grid(load=[0.5, 0.6, 0.8, 0.9, 0.99]),
     )
-    assert (effects(runs)["load"]["shape"], effects(runs)["load"]["between"]) == (
-        "rises",
-        [0.9, 0.99],
-    )
+    assert effects(runs)["load"]["shape"] == "rises"
 
 
 def test_two_outcomes_get_their_shares():
