@@ -167,6 +167,7 @@ def compare(
                     against=against or None,
                     baseline=baseline or None,
                     html_file=page,
+                    needs_rows=len(experiments) == 1,
                 )
         description = f"{', '.join(experiments)}: points compared with {report.verdicts.baseline}"
         keep_for_programs("verdicts", json.dumps(verdict_rows(report)), description)

@@ -64,7 +64,7 @@ def compare_stored(
             ledger, experiment_called(ledger, against), names[0], console, **pairwise_options
         )
     if len(names) != 2 or asked.get("baseline") or not have_same_points(ledger, *names):
-        return compare_experiments(ledger, names, console, **asked)
+        return compare_experiments(ledger, names, console, needs_rows=needs_rows, **asked)
     old, new = names
     pairwise_options["html_file"] = None
     paired = compare_against(ledger, old, new, console, **pairwise_options)

@@ -68,6 +68,7 @@ def compare_experiments(
     html_file: Path | None = None,
     opening: str = "",
     where: Where | None = None,
+    needs_rows: bool = False,
 ) -> tuple[Report, dict[str, Any]]:
     """Print a comparison of points with a baseline, and return the report and its metadata.
 
@@ -91,6 +92,7 @@ def compare_experiments(
         html_file: Where to write an HTML report.
         opening: A string to print before the comparison.
         where: Use only the points whose factors have these values.
+        needs_rows: Whether a sweep without a baseline is compared with its first point.
 
     Raises:
         UserError: an experiment, point or metric is unknown, the versions of the model differ, or
@@ -180,6 +182,7 @@ def compare_experiments(
         percentiles=tuple(percentiles) or settings.percentiles,
         tradeoff=tradeoff or (None if metrics else settings.tradeoff),
         where=where or stored_question.where,
+        lists_verdicts=needs_rows,
     )
     if where:
         question = replace(question, race=None)

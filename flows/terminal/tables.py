@@ -12,6 +12,7 @@ from rich.text import Text
 
 from quorumlab.sim_core.answers.tables import FAILED, ReportTable
 from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.formatting import some
 
 MAX_COLUMNS = 20
 STYLES = {"good": "green", "bad": "red", "other": "cyan"}
@@ -27,13 +28,10 @@ def at_a_glance(table: ReportTable, console: Console, n_lines: int) -> Group:
     part = table.thinned(n_lines - 2, MAX_COLUMNS)
     while part.is_map and len(part.heads) > 3 and not _fits(_render(part, console), console):
         part = table.thinned(n_lines - 2, len(part.heads) - 2)
-    rendered = _render(part, console)
-    if not part.is_map and not _fits(rendered, console):
-        rendered = _render(_drop_optional_columns(part, console), console)
-    return Group(for_terminal(part.title, "italic"), rendered)
+    return Group(for_terminal(part.title, "italic"), _without_optional_columns(part, console))
 
 
-def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
+def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table | Group]:
     """Yield a table as one or more Rich tables that fit the terminal's width.
 
     If the table has optional columns, they are dropped as needed. Otherwise the table is
@@ -41,7 +39,7 @@ def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
     several tables.
     """
     if table.optional:
-        yield _render(_drop_optional_columns(table, console), console)
+        yield _without_optional_columns(table, console)
         return
     if table.columns_are and _fits(transposed := _render(table.turned(), console), console):
         yield transposed
@@ -56,13 +54,17 @@ def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
         column_indices = column_indices[n:]
 
 
-def _drop_optional_columns(table: ReportTable, console: Console) -> ReportTable:
+def _without_optional_columns(table: ReportTable, console: Console) -> Group:
+    """Render a table without the optional columns that do not fit, and name those below it."""
+    part = table
     for unwanted in table.optional:
-        if not _fits(_render(table, console), console):
-            table = table.with_columns(
-                [k for k, head in enumerate(table.heads[1:]) if head != unwanted]
+        if not _fits(_render(part, console), console):
+            part = part.with_columns(
+                [k for k, head in enumerate(part.heads[1:]) if head != unwanted]
             )
-    return table
+    left_out = [head for head in dict.fromkeys(table.heads) if head and head not in part.heads]
+    note = [for_terminal(f"No room for {some(left_out)}", "dim")] if left_out else []
+    return Group(_render(part, console), *note)
 
 
 def _fits(table: Table, console: Console) -> bool:

@@ -76,6 +76,8 @@ COUNTED = {
 
 def answer_of(report: Report, limit: int = MAX_FINDINGS, names: Names = PLAIN) -> Answer:
     """Return the answer, with at most `limit` differences from the baseline."""
+    findings_of_all = report.verdicts.findings
+    report = report.as_told
     step = AT_LAST_STEP if report.outcomes.are_at_last_step else ""
     baseline = names.mention(report.verdicts.baseline)
     further = list(map(stated, [*on_curves(report, names), *on_inputs(report, names)]))
@@ -121,6 +123,9 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS, names: Names = PLAIN) -
     if omitted:
         statements.append(Statement(f"and {_counted(omitted)}{_scope(omitted, is_part=is_part)}"))
     statements += _without_finding(comparisons, names, has_rankings=bool(leading), is_part=is_part)
+    columns = report.outcomes.columns
+    if untold := dict.fromkeys(c.metric for c in findings_of_all if not columns[c.metric].is_told):
+        statements.append(Statement(f"the points also differ in {some(list(untold))}"))
     statements += further
     heading = "Which point is best?" if leading else f"Compared with {baseline}{step}"
     return Answer(

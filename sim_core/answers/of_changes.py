@@ -235,8 +235,9 @@ def _without_finding(
 ) -> Statement:
     """Return the verdict on the largest of some changes, and count the others."""
     largest = _largest(group)
-    reference = regression.references.get((largest.point, largest.metric), "before")
-    statement = statement_of(replace(largest, baseline=reference), names)
+    reference = regression.references.get((largest.point, largest.metric))
+    then = f"in {reference}" if reference else "before"
+    statement = statement_of(replace(largest, baseline=reference or "before"), names, then)
     if group[1:]:
         more = f". The verdict is the same at {counted(len(group) - 1, 'more point')}{more}"
     return statement.continued(more)

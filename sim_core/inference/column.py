@@ -44,6 +44,7 @@ from quorumlab.sim_core.inference.differences import EXACT
 from quorumlab.sim_core.inference.early_ends import Courses, early_ends
 from quorumlab.sim_core.inference.pairing import Key, Observations, RunValues, sample
 from quorumlab.sim_core.results.events import ROUNDING, Values, is_constant, scale_of
+from quorumlab.sim_core.settings.metrics.drawings import Drawing
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 
@@ -84,6 +85,10 @@ class Column:
     """For a time metric: the commands that timed each run, by point."""
     last_collected: Mapping[str, RunValues] = field(default_factory=dict)
     """The values that the model itself last collected, if `points` were read some steps later."""
+    is_told: bool = True
+    """Whether the answer may give it sentences. See `Meanings.is_told`."""
+    drawing: Drawing | None = None
+    """How a figure of the study shows it."""
 
     @property
     def sign(self) -> int:

@@ -15,7 +15,7 @@ from quorumlab.sim_core.inference.comparison import Comparison, by_p_value
 from quorumlab.sim_core.inference.descriptive.bands import Bands
 from quorumlab.sim_core.inference.pairing import LeftOut
 from quorumlab.sim_core.inference.question import Question
-from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking
+from quorumlab.sim_core.inference.ranking import Ranking
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
 from quorumlab.sim_core.inference.uncertainty.ranges import Percentile
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
@@ -144,19 +144,19 @@ class Report:
 
     @property
     def is_sweep(self) -> bool:
-        """Whether the user asks how results depend on values, not how named points compare.
+        """Whether the `sweep` is the answer. Otherwise the `verdicts` are."""
+        return self.sweep is not None and self.question.is_about_factors(self.sweep.layout)
 
-        The `sweep` is then the answer, and otherwise the `verdicts` are. `rate=1,2,3` and
-        `plan=a,b,c` ask the first question. A study's named points, or a chosen baseline, ask the
-        second.
-        """
-        question = self.question
-        if self.sweep is None or question.baseline or question.race or question.tradeoff:
-            return False
-        layout = self.sweep.layout
-        is_named = layout.has_own_names and question.with_verdicts
-        is_swept = question.is_table or bool(question.one_at_a_time)
-        return len(layout.labels) >= MIN_POINTS and (is_swept or not is_named)
+    @property
+    def as_told(self) -> Report:
+        """The report without the verdicts and rankings of the outcomes that get no sentences."""
+        untold = {name for name, column in self.outcomes.columns.items() if not column.is_told}
+        comparisons = tuple(c for c in self.verdicts.comparisons if c.metric not in untold)
+        return replace(
+            self,
+            verdicts=replace(self.verdicts, comparisons=comparisons),
+            rankings=tuple(ranking for ranking in self.rankings if ranking.metric not in untold),
+        )
 
     @property
     def beside_rankings(self) -> Verdicts:

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from quorumlab.sim_core.inference.ranking import MIN_POINTS
 from quorumlab.sim_core.inference.selection import Race, race_of
+from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -51,6 +53,8 @@ class Question:
     with_effects: bool = True
     with_verdicts: bool = True
     """If false, no point is compared with the baseline, and only the first metric is ranked."""
+    lists_verdicts: bool = True
+    """Whether the caller asks for rows of verdicts. If not, a sweep gets them only with a `baseline`."""
     where: Where = field(default_factory=dict)
     """The slice to analyse. Callers of `compare` select its runs (`records_where`)."""
 
@@ -79,6 +83,18 @@ class Question:
     def leaves_outcomes_open(self) -> bool:
         """Whether the question names no metrics, so that outcomes are to be chosen."""
         return not self.metrics and self.race is None
+
+    def is_about_factors(self, layout: Layout) -> bool:
+        """Return whether the user asks how results depend on values, not how named points compare.
+
+        `rate=1,2,3` and `plan=a,b,c` ask the first question. A study's named points, or a chosen
+        baseline, ask the second.
+        """
+        if self.baseline or self.race or self.tradeoff:
+            return False
+        is_named = layout.has_own_names and self.with_verdicts
+        is_swept = self.is_table or bool(self.one_at_a_time)
+        return len(layout.labels) >= MIN_POINTS and (is_swept or not is_named)
 
     def metrics_for(self, asked: Sequence[str]) -> tuple[str, ...]:
         """Return the asked metrics, or else the question's own.

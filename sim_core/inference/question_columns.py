@@ -142,6 +142,8 @@ def columns_of(
             },
             timed_by=_timed_by(records, metric) if measured else {},
             last_collected=_last_collected(records, labels, metric),
+            is_told=meanings.is_told(metric),
+            drawing=meanings.drawing(metric),
         )
 
 

@@ -86,7 +86,12 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
 
         draws = Draws(runs)
     columns = list(columns_of(records, labels, question, metrics_of(records, question)))
-    others = [label for label in labels if label != baseline and question.with_verdicts]
+    points = points_of(labels, records)
+    factors = factors_of(points)
+    sweep = None if draws else _sweep(points, records, columns, question)
+    is_sweep = sweep is not None and question.is_about_factors(sweep.layout)
+    has_verdicts = question.with_verdicts and (question.lists_verdicts or not is_sweep)
+    others = [label for label in labels if label != baseline and has_verdicts]
     tests = [(label, column) for label in others for column in columns]
     all_evidence = [column.evidence(label, baseline) for label, column in tests]
     are_drawn = [
@@ -102,9 +107,6 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         ranks,
     )
     family = Family.of(adjusted, ranks)
-    points = points_of(labels, records)
-    factors = factors_of(points)
-    sweep = None if draws else _sweep(points, records, columns, question)
     comparisons = tuple(
         draws.comparison(column, evidence, smallest_effect_of(column, evidence, question))
         if draws and is_drawn
@@ -121,8 +123,9 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     }
     directions = [column for column in columns if column.meaning.better != Direction.NEITHER]
     directions = directions if question.with_verdicts else directions[:1]
+    decided = () if is_sweep else comparisons  # a sweep's best point does not depend on a baseline
     rankings = (
-        _ranking_over_draws(column) if draws else _ranking(column, comparisons, question)
+        _ranking_over_draws(column) if draws else _ranking(column, decided, question)
         for column in ([] if question.one_at_a_time else directions)
     )
     single_point_means = point_intervals(runs, labels)[0] if len(labels) == 1 else {}

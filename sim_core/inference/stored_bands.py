@@ -53,12 +53,17 @@ def with_bands(
     ranked = (
         comparison.point for comparison in sorted(report.verdicts.comparisons, key=by_p_value)
     )
-    labels = set(list(dict.fromkeys([report.verdicts.baseline, *ranked]))[:MAX_POINTS])
+    labels = set(
+        list(dict.fromkeys([report.verdicts.baseline, *ranked, *(r.label for r in records)]))[
+            :MAX_POINTS
+        ]
+    )
     runs = [record for record in runs_of_whole_points(records) if record.label in labels]
     stored = stored_series(ledger, runs[:MAX_POINTS])
     has_cost = meanings_of(records).has_cost
     metrics = [
         *(comparison.metric for comparison in report.verdicts.comparisons),
+        *(report.outcomes.columns if report.is_sweep else ()),
         *report.distributions.means,
     ]
     series_names = dict.fromkeys(

@@ -49,8 +49,10 @@ from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.design import ComparisonConfig
 from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.figures import SECTION as FIGURES
 from quorumlab.sim_core.settings.metric_settings import named_metrics
 from quorumlab.sim_core.settings.metrics.arithmetic import parse_formula
+from quorumlab.sim_core.settings.metrics.drawings import drawings_in
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.settings.metrics.meanings import (
     Definition,
@@ -128,6 +130,7 @@ def run_records(
         defined=defined,
         is_described_by_user=isinstance(section, Mapping) and section.keys() >= declared.keys(),
         titles=_own_section(experiment, TITLES),
+        figures=drawings_in(_own_section(experiment, FIGURES)),
         reports_length=any(LENGTH in (row.summary or ()) for row in rows),
     )
     doubts = [*units.warnings(), *_doubts_about(experiment, rows)]

@@ -178,6 +178,28 @@ def number_format(values: Sequence[float]) -> str:
     return ".3g" if 0 < min(finite) < 10.0**-digits / 2 else f",.{digits}f"
 
 
+def table_format(values: Sequence[float]) -> str:
+    """Return a `number_format` in which a few large values do not round the others away.
+
+    The median gets three significant digits, unless the values are exact with fewer.
+
+    >>> table_format([5.21, 5.64, 5.9, 120]), table_format([10, 35, 110]), table_format([-5.25, 80])
+    (',.2f', ',.0f', ',.2f')
+    """
+    form = number_format(values)
+    sizes = sorted(abs(value) for value in values if value and math.isfinite(value))
+    if not (sizes and form.endswith("f")):
+        return form
+    fewest = int(form[2:-1])
+    most = min(digits_of(sizes[(len(sizes) - 1) // 2] / 10), fewest + 3)
+    exact = (
+        digits
+        for digits in range(fewest, most)
+        if all(math.isclose(size, round(size, digits)) for size in sizes)
+    )
+    return f",.{next(exact, max(fewest, most))}f"
+
+
 def some(labels: Sequence[str]) -> str:
     """Name the first labels and count the rest.
 

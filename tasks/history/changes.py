@@ -107,7 +107,7 @@ def changes_since(
         before, after, question, is_design=has_design(*experiments), older=older
     )
     causes = [
-        *_file_changes(ledger, *experiments),
+        *file_changes(ledger, *experiments),
         *_experiment_changes(*experiments),
         *_setting_changes(before, after, regression.partners),
     ]
@@ -188,7 +188,8 @@ def _experiment_changes(*experiments: Experiment) -> list[str]:
     return [text for text, has_changed in changes.items() if has_changed]
 
 
-def _file_changes(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
+def file_changes(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
+    """Return the files and libraries in which the models of two experiments differ."""
     provenance = Project.of(stored_model(new.config["model"]))
     changes = provenance.changed_files(ledger.workspace, old.config, new.config)
     if old.environment.get("model_version") != new.environment.get("model_version"):

@@ -1,5 +1,7 @@
 """Compare an experiment with the results that the same command gave before an edit.
 
+Only an edit of the model leads to a comparison. A user who changes settings expects other results.
+
 The comparison is printed and logged, but not written to any result file. The user may later delete
 the earlier experiment, and a finished result must not depend on it.
 """
@@ -100,7 +102,11 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
 
 
 def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) -> None:
+    from quorumlab.tasks.history.changes import changes_since, file_changes
+
     old = earlier.name
+    if not file_changes(session.ledger, earlier, session.experiment()):
+        return
     if (
         method_of(session.config).traits.explores
         or method_of(readable_config(earlier)).traits.explores
@@ -110,8 +116,6 @@ def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) 
             f"random sample. To see its result: quorumlab resume {old}"
         )
         return
-    from quorumlab.tasks.history.changes import changes_since
-
     changes = changes_since(session.ledger, old, session.name, after, Question.of(session.config))
     if changes.regression.partners:
         findings = changes.findings

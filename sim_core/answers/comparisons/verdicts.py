@@ -36,6 +36,7 @@ from quorumlab.sim_core.inference.verdicts import (
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
 from quorumlab.sim_core.text.formatting import (
     apart,
+    distinct,
     is_lopsided,
     percent,
     plain,
@@ -58,11 +59,11 @@ def sentence_of(comparison: Comparison, names: Names = PLAIN) -> str:
     return with_caution(claim_of(comparison, names).text, _separate_cautions(comparison), names)
 
 
-def statement_of(comparison: Comparison, names: Names) -> Statement:
-    """Return a comparison as a statement of an answer."""
+def statement_of(comparison: Comparison, names: Names, source: str = "") -> Statement:
+    """Return a comparison as a statement of an answer. For `source`, see `claim_of`."""
     has_direction = comparison.is_finding or comparison.verdict == Verdict.UNCERTAIN
     return stated(
-        claim_of(comparison, names),
+        claim_of(comparison, names, source),
         caveats_of(_separate_cautions(comparison), names),
         _lead(comparison, names) if has_direction else "",
         comparison.verdict if comparison.is_finding else None,
@@ -74,8 +75,11 @@ def _separate_cautions(comparison: Comparison) -> Cautions:
     return () if comparison.verdict in EXPLAINED else comparison.cautions
 
 
-def claim_of(comparison: Comparison, names: Names) -> Claim:
-    """Return the sentence on a comparison without its cautions."""
+def claim_of(comparison: Comparison, names: Names, source: str = "") -> Claim:
+    """Return the sentence on a comparison without its cautions.
+
+    With a `source`, such as `before`, a comparison without a finding also gives both means.
+    """
     points = comparison.point, comparison.baseline
     point, baseline = map(names.mention, points)
     subject = _subject(comparison)
@@ -91,7 +95,9 @@ def claim_of(comparison: Comparison, names: Names) -> Claim:
             f"{point} is {comparison.verdict}{scope}{when(comparison)}: {words}", points, aside
         )
     subject = f"{as_subject(subject)}{when(comparison)}"
-    return Claim(f"{point} against {baseline}: {subject} {_predicate(comparison, names)}", points)
+    return Claim(
+        f"{point} against {baseline}: {subject} {_predicate(comparison, names, source)}", points
+    )
 
 
 def amount_of(comparison: Comparison, scale: int = 1) -> str:
@@ -209,7 +215,7 @@ def _in_pairs(comparison: Comparison) -> str:
     return f", in their {comparison.found.n:,} {pairs}"
 
 
-def _predicate(comparison: Comparison, names: Names) -> str:
+def _predicate(comparison: Comparison, names: Names, source: str) -> str:
     """Return what a comparison without a finding says about its metric."""
     estimate = comparison.found
     verdict = comparison.verdict
@@ -217,6 +223,9 @@ def _predicate(comparison: Comparison, names: Names) -> str:
     reason = worded(comparison.cautions, names)
     p = probability(comparison.p_adjusted)
     units = f"{estimate.n} pairs" if estimate.is_paired else "values"
+    both = ""
+    if source and estimate.mean is not None and estimate.baseline_mean is not None:
+        both = "{} vs {} {}, ".format(*distinct([estimate.mean, estimate.baseline_mean]), source)
     if verdict == Verdict.UNDEFINED:
         return f"cannot be compared: {reason or 'one of them has no finished run'}"
     if comparison.spread is not None:
@@ -225,14 +234,14 @@ def _predicate(comparison: Comparison, names: Names) -> str:
             Verdict.INCOMPLETE: f"is inconclusive, because {reason}",
         }.get(verdict, f"shows no relevant difference: {amount}")
     if verdict == Verdict.INCOMPLETE:
-        others = "" if comparison.has_all_values else f". The other runs give {amount}, {p}"
+        others = "" if comparison.has_all_values else f". The other runs give {both}{amount}, {p}"
         return f"is inconclusive, because {reason}{others}"
     if comparison.cautions == (Circumstance.ONLY_IF_EXACT,):
         means = " vs ".join(apart([estimate.mean or 0.0, estimate.baseline_mean or 0.0]))
         means = f"{means} {comparison.meaning.unit}".rstrip()
         return f"differs by {amount}, {means} ({NOT_TESTED})"
     if verdict == Verdict.UNTESTED:
-        return f"differs by {amount}, but cannot be tested: {reason}"
+        return f"differs by {amount}, {both}but cannot be tested: {reason}"
     if verdict == Verdict.TOO_FEW and comparison.is_one_outcome:
         risk = percent(max(estimate.ci_high or 0.0, -(estimate.ci_low or 0.0)))
         other = "a 0" if estimate.mean else "an event"
@@ -246,10 +255,10 @@ def _predicate(comparison: Comparison, names: Names) -> str:
         return f"is equal in all {units}"
     if verdict == Verdict.NO_DIFFERENCE:
         limit = plain(comparison.smallest_effect)
-        return f"shows no relevant difference (smaller than {limit}): {amount}, {p}"
+        return f"shows no relevant difference (smaller than {limit}): {both}{amount}, {p}"
     if _excludes_zero(estimate) and estimate.p != comparison.p_adjusted:
         p += " after allowing for the other tests"
-    return f"is inconclusive{_in_pairs(comparison)}: {amount}, {p}; {_advice(comparison)}"
+    return f"is inconclusive{_in_pairs(comparison)}: {both}{amount}, {p}; {_advice(comparison)}"
 
 
 def _advice(comparison: Comparison) -> str:

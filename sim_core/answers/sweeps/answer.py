@@ -1,7 +1,8 @@
 """Choose the sentences of a sweep's answer. `sentences.py` provides their wording.
 
 Missing runs come first, because they limit all later statements. Then each outcome with a finding
-gets a sentence, in the order of the outcomes and not of their p-values. A model may have dozens of
+gets a sentence, in the order of the outcomes and not of their p-values. If the study has figures,
+only their outcomes and those that the user has named get one. A model may have dozens of
 outcomes, so the sentences become brief after `ROOM_FOR_DETAILS` characters, and end after `ROOM`.
 The remaining outcomes are only named. Characters are counted with labels for points, so that the
 choice is the same for all `Names`.
@@ -58,7 +59,9 @@ def answer_of_sweep(
     rankings = {ranking.metric: ranking for ranking in report.rankings}
     shown = {response.metric for response in sweep.shown}
     with_findings = [
-        response for response in sweep.responses if response.has_finding and not response.repeats
+        response
+        for response in sweep.responses
+        if response.has_finding and not response.repeats and response.column.is_told
     ]
     with_findings.sort(key=lambda response: response.metric not in shown)
     # "At the last step" goes into the heading, unless some outcomes are about the whole run.
@@ -91,7 +94,10 @@ def answer_of_sweep(
             length += len(ranking_sentence(ranking))
             is_ranked = True
     omitted = [
-        response for response in sweep.responses if all(response is not other for other in reported)
+        response
+        for response in sweep.responses
+        if all(response is not other for other in reported)
+        and (response.column.is_told or (response.has_finding and not response.repeats))
     ]
     statements += map(Statement, sentences.on_the_rest(sweep, omitted))
     statements += map(Statement, sentences.on_lone_points(sweep, names))

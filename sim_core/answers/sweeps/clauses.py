@@ -65,7 +65,8 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
     partner = layout.factor(strongest.factor)
     where = f"{partner.short_name} is {value_in_words(partner, strongest.level)}"
     span = " to ".join(distinct([strongest.start, strongest.end]))
-    return Clause(words, ","), Clause(f"and most where {where} ({span})")
+    most = "by the largest ratio" if strongest.is_ratio else "most"
+    return Clause(words, ","), Clause(f"and {most} where {where} ({span})")
 
 
 def with_source_of_means(layout: Layout, claim: CurveClaim, means: str) -> str:

@@ -45,7 +45,9 @@ def shapes_table(sweep: Sweep) -> ReportTable | None:
     responses = [
         response
         for response in sweep.responses
-        if (response.shown or response.unconfirmed) and not response.repeats
+        if (response.shown or response.unconfirmed)
+        and not response.repeats
+        and response.column.is_told
     ]
     responses.sort(key=lambda response: response.metric not in shown)
     if not layout.is_grid or not 1 < len(layout.factors) <= MAX_FACTORS or len(responses) < 2:

@@ -28,11 +28,11 @@ from quorumlab.sim_core.inference.sweeps.surface import Curve
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.text.formatting import (
     distinct,
-    number_format,
     percent,
     plain,
     probability,
     some,
+    table_format,
 )
 
 BAR = 24
@@ -119,7 +119,7 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
         means = [_mean_of_group(response, [label]) for label in labels]
         all_means += means
         values = [mean.value for mean in means]
-        form = number_format(values)
+        form = table_format(values)
         columns.append(TableColumn(response.metric, means, partial(GroupMean.text, form=form)))
         if len(shown) > MAX_WITH_MARGINS:
             continue
@@ -134,6 +134,15 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
             bar = partial(_bar, largest=np.nanmax(values))
             columns.append(TableColumn("", values, bar, is_text=True))
     title = "Means, ± their 95 % margin of error" if has_margins else "Means"
+    in_table = {response.metric for response in shown}
+    left_out = [
+        response.metric
+        for response in sweep.responses
+        if response.column.is_told and response.column.is_main and response.constant is None
+        if response.metric not in in_table
+    ]
+    if left_out:
+        title += f", without {some(left_out)}"
     return ReportTable(
         title + _on_missing(all_means),
         columns,
@@ -174,7 +183,7 @@ def _bar(mean: float, largest: float) -> str:
 
 def _map(sweep: Sweep, first: Response) -> ReportTable:
     layout = sweep.layout
-    (strongest, second, *hidden) = sweep.axes(first)
+    (strongest, second, *hidden) = sweep.axes_as_drawn(first)
     row, column = layout.down_and_across(strongest, second)
     down = layout.factors[row]
     across = layout.factors[column]
@@ -186,7 +195,7 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
     size = math.prod(len(other.levels) for other in others)
     means = [_mean_of_group(first, group, size) for group in groups]
     values = [mean.value for mean in means]
-    text = partial(GroupMean.text, form=number_format(values))
+    text = partial(GroupMean.text, form=table_format(values))
     columns = [
         TableColumn(across.text(level), means[place::width], text)
         for place, level in enumerate(across.levels)
@@ -222,7 +231,7 @@ def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
     ]
     means = [(curve.means.values * curve.surface.scale).tolist() for curve in curves]
     all_means = [value for curve_means in means for value in curve_means]
-    form = number_format(all_means)
+    form = table_format(all_means)
     shown = list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]
 
     def end(place: int, line: tuple[Curve, list[float]]) -> str:

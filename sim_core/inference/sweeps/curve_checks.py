@@ -200,7 +200,9 @@ def strongest_of(
     slices = list(curves.values())
     one_hot = np.eye(len(slices[0].levels))
     weights = [curve.weights_of(one_hot[ends[1]] - one_hot[ends[0]]) for curve in slices]
-    changes = slices[0].surface.means.combined(np.array(weights).T)
+    surface = slices[0].surface
+    means = surface.judged if surface.has_log_axis else surface.means
+    changes = means.combined(np.array(weights).T)
     sizes = changes.values * np.sign(changes.values.sum())
     largest = int(sizes.argmax())
     smallest = int(sizes.argmin())
@@ -210,4 +212,8 @@ def strongest_of(
     if sizes[smallest] >= WEAKER * sizes[largest] or max(gaps.p_of_each()) >= alpha / len(sizes):
         return None
     quoted = slices[largest].quoted(ends)
-    return Strongest(partner, levels[largest], *quoted) if quoted else None
+    return (
+        Strongest(partner, levels[largest], quoted[0], quoted[1], surface.has_log_axis)
+        if quoted
+        else None
+    )

@@ -28,6 +28,8 @@ class Strongest(NamedTuple):
     level: Any
     start: float
     end: float
+    is_ratio: bool
+    """Whether the changes were compared as ratios."""
 
 
 @dataclass(frozen=True)

@@ -19,6 +19,7 @@ from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.shapes import Shape
 from quorumlab.sim_core.inference.sweeps.surface import Surface
 from quorumlab.sim_core.results.events import Values, is_constant, scale_of
+from quorumlab.sim_core.runs.points.point_values import plain_name
 
 # For `is_plain`: the maximum number of replicates, and the p-value that independent runs would
 # have.
@@ -235,10 +236,9 @@ class Sweep:
         Findings affect the choice only if there is no room for all panels. An edit therefore rarely
         changes the panels, and never changes their order.
         """
+        told = [response for response in self.responses if response.column.is_told]
         varying = [
-            response
-            for response in self.responses
-            if response.constant is None or response.has_finding
+            response for response in told if response.constant is None or response.has_finding
         ]
         main = [response for response in varying if response.column.is_main]
         if not any(response.has_finding for response in main):
@@ -246,7 +246,7 @@ class Sweep:
                 response for response in varying if response.has_finding and not response.repeats
             ]
         panels: list[list[Response]] = []
-        for response in main or varying or self.responses[:1]:
+        for response in main or varying or (told or self.responses)[:1]:
             shared_panel = next(
                 (panel for panel in panels if self._can_join(response, panel)), None
             )
@@ -299,6 +299,17 @@ class Sweep:
         )
         first = next(curve_axes, order[0])
         return [first, *(axis for axis in order if axis != first)]
+
+    def axes_as_drawn(self, response: Response) -> list[int]:
+        """Return the `axes`, with those of the study's figure of an outcome first, in its order."""
+        drawing = response.column.drawing
+        drawn = [
+            axis
+            for name in (drawing.factors if drawing else ())
+            for axis, factor in enumerate(self.layout.factors)
+            if plain_name(name) in (factor.name, factor.short_name)
+        ]
+        return list(dict.fromkeys([*drawn, *self.axes(response)]))
 
     def figure_of(self, response: Response) -> str:
         """Return the name of the chart that shows one outcome best."""

@@ -57,7 +57,10 @@ from quorumlab.sim_core.inference.sweeps.shapes import (
     shape_of,
 )
 from quorumlab.sim_core.inference.sweeps.surface import (
+    APART,
     Surface,
+    are_apart,
+    logarithms,
     spans_powers_of_ten,
 )
 from quorumlab.sim_core.results.events import ROUNDING, Values, scale_of
@@ -216,13 +219,20 @@ class _Tests:
         self._is_exact = column.is_exact or column.are_copies
         self._is_single = self._sizes.min() == 1 and not self._is_exact
         values = self._means.values
-        is_by_ratios = spans_powers_of_ten(values, self._samples)
+        is_log = column.drawing.is_log if column.drawing else None
+        has_log_axis = bool(is_log and values.min() > 0)
+        is_by_ratios = has_log_axis or (
+            is_log is None and spans_powers_of_ten(values, self._samples)
+        )
+        self._has_large_means = not has_log_axis and are_apart(self._samples, APART)
         if self._is_single:
             errors = np.full(len(cells), _roughness(values, self._codes))
             if is_by_ratios:
                 errors = values * _roughness(np.log(values), self._codes)
             self._means = with_errors(values, errors, 1.0)
-        self.surface = Surface(layout, self._codes, self._means, self._scale, is_by_ratios)
+        self.surface = Surface(
+            layout, self._codes, self._means, self._scale, is_by_ratios, has_log_axis
+        )
 
     def effect(self, term: Term) -> FactorEffect:
         effect = self._tested(term)
@@ -233,9 +243,10 @@ class _Tests:
         effect = FactorEffect(self._column.metric, names, Shape.UNCLEAR, 0.0, None)
         if not term.is_estimable:
             return replace(effect, is_estimable=False)
-        sums = self._means.combined(term.contrasts)
-        fitted = term.fitted(self._means.values)
-        isolated = term.isolated(self._means.values)
+        means = self.surface.judged if self.surface.has_log_axis else self._means
+        sums = means.combined(term.contrasts)
+        fitted = term.fitted(means.values)
+        isolated = term.isolated(means.values)
         if np.abs(fitted).max() <= ROUNDING and (sums.is_exact or self._is_single):
             is_zero = self._has_all and bool(np.abs(isolated).max() <= ROUNDING)
             return replace(
@@ -244,9 +255,14 @@ class _Tests:
                 is_small=is_zero,
                 is_zero=is_zero,
             )
-        share = min(1.0, float(self._sizes @ fitted**2) / self.squares)
+        share = min(1.0, float(self._sizes @ term.fitted(self._means.values) ** 2) / self.squares)
         p = self._p(term, sums)
-        if p is not None and self.surface.is_by_ratios:
+        # Whether a factor matters does not depend on the scale. Whether two factors interact does.
+        if (
+            p is not None
+            and self._has_large_means
+            and (len(term.axes) == 1 or self.surface.is_by_ratios)
+        ):
             p = self._p_with_ratios(term, p)
         is_plain = self._is_plain(term, share)
         is_shown = p is None or p < self._alpha or is_plain
@@ -305,7 +321,7 @@ class _Tests:
 
     def _p_with_ratios(self, term: Term, p_of_differences: float) -> float:
         """Also test the logarithms of the means, in which the largest means do not dominate."""
-        sums = self.surface.judged.combined(term.contrasts)
+        sums = logarithms(self._means).combined(term.contrasts)
         if sums.is_exact:  # on every seed, the means have the same ratios
             return p_of_differences
         return min(1.0, 2 * p_of_differences, 2 * sums.p_of_all())

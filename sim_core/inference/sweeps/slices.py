@@ -96,7 +96,7 @@ def description_of(sweep: Sweep, response: Response) -> Description:
         return Description({}, None)
     claims: dict[str, list[CurveClaim]] = {}
     condition_factors: set[str] = set()
-    for axis in sweep.axes(response):
+    for axis in sweep.axes_as_drawn(response):
         name = sweep.layout.factors[axis].name
         claims_by_block = _claims_of_blocks(response, axis)
         factor_claims = [claim for _, block_claims in claims_by_block for claim in block_claims]

@@ -3,7 +3,7 @@
 Means such as 1, 10 and 10,000 are *judged* by their logarithms, because the largest would otherwise
 hide all that happens among the small ones. So a `Surface` and each of its curves have two sets of
 values: `judged` for tests and shapes, and `means` for the numbers that a sentence quotes. Usually
-the two are the same.
+the two are the same. If the study's figure of the outcome has `log`, that decides the scale.
 """
 
 from __future__ import annotations
@@ -77,6 +77,8 @@ class Surface:
     """Divided by `scale`."""
     scale: float
     is_by_ratios: bool
+    has_log_axis: bool = False
+    """Whether the user has asked for ratios. Equal ratios are then no interaction."""
 
     @cached_property
     def judged(self) -> Estimates:

@@ -121,7 +121,7 @@ class SweepMethod(Method):
         config = self.config
         # A model that reports only categories has no metric before its shares are chosen.
         metrics = so_far.results.reported.main_metrics or so_far.results.main_metrics
-        question = Question.of(self.config)
+        question = replace(Question.of(self.config), lists_verdicts=False)
         known = metric_names(so_far.records)
         if not known or directed(question.metrics).keys() - known:  # no run has reported it yet
             return None

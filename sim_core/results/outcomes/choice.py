@@ -111,7 +111,7 @@ def with_outcomes(
     known = metric_names(runs)
     finished = [run for run in runs if run.state == State.FINISHED]
     if meanings.defined:
-        return _with_chosen(runs, [run.metrics for run in runs], outcomes=_given(runs))
+        return with_chosen(runs, [run.metrics for run in runs], outcomes=_given(runs))
     metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
     coded = codes(finished) | summaries_of_codes(finished)
     metrics = [name for name in metrics if name not in coded or meanings.is_asked_for(name)]
@@ -144,7 +144,7 @@ def with_outcomes(
         *kept_outcomes.values(),
         *(outcome for outcome in outcomes if outcome.name not in kept_outcomes),
     ]
-    return _with_chosen(
+    return with_chosen(
         runs,
         map(table.with_events, runs, values, strict=True),
         outcomes=tuple(outcomes),
@@ -168,7 +168,7 @@ def _given(runs: Sequence[RunRecord]) -> tuple[Outcome, ...]:
     return (*results, *minor) if results else tuple(given)
 
 
-def _with_chosen(
+def with_chosen(
     runs: Sequence[RunRecord], metrics: Iterable[RunMetrics], **chosen: Any
 ) -> list[RunRecord]:
     """Return the runs with new metrics, and with the `chosen` fields set in their meanings."""

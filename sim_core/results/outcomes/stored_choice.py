@@ -8,6 +8,7 @@ from dataclasses import replace
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.outcomes.choice import with_outcomes
+from quorumlab.sim_core.results.outcomes.drawn import with_drawn_outcomes
 from quorumlab.sim_core.results.outcomes.expressions import with_expressions
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.results.records.record import RunRecord
@@ -42,7 +43,7 @@ def with_stored_outcomes(
             for run in evaluated
         ]
 
-    chosen = with_outcomes(runs, evaluate, kept=kept)
+    chosen = with_drawn_outcomes(ledger, with_outcomes(runs, evaluate, kept=kept))
     if not problems:
         return chosen
     first, *others = chosen

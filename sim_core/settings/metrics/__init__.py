@@ -8,6 +8,7 @@ what such a text means. It reads no runs, so that both settings and analyses can
 - `expressions`: how a text such as `max(ill)` or `mean(ill[200:])>5` is parsed and evaluated.
 - `arithmetic`: formulas such as `max(ill) / size`, and their functions.
 - `meanings`: a metric's direction, unit and wording, and which metrics tables show by default.
+- `drawings`: what a study's figures say about a result.
 - `outcomes`: the type of a number that an answer is about. `results/outcomes/choice.py` chooses them.
 
 For example, `--metric 'max(ill):lower'` is first split into a name and a direction

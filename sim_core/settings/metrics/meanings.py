@@ -10,7 +10,9 @@ from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
 
+from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError, parse_formula
+from quorumlab.sim_core.settings.metrics.drawings import Drawing
 from quorumlab.sim_core.settings.metrics.expressions import (
     IN_GROUP,
     LENGTH,
@@ -102,6 +104,10 @@ class Meanings:
     """Whether a metric `length` would be the model's own, and not the steps that quorumlab counts."""
     columns: frozenset[str] = frozenset()
     """The series whose values are the rows of a table of conditions, and not steps in time."""
+    figures: Mapping[str, tuple[Drawing, ...]] = field(default_factory=dict)
+    """How the study's figures show each of their `y`."""
+    drawn: tuple[str, ...] = ()
+    """The `outcomes` that those figures show."""
 
     def of(self, name: str) -> Metric:
         """Return a metric's description. An undeclared one has no preferred direction.
@@ -207,6 +213,19 @@ class Meanings:
     def _outcomes(self) -> dict[str, Outcome]:
         return {each.name: each for each in self.outcomes}
 
+    def is_told(self, name: str) -> bool:
+        """Return whether an outcome gets sentences. With figures, the user must have mentioned it."""
+        if not self.drawn or name in self.drawn or name in self.defined:
+            return True
+        outcome = self.outcome(name) or Outcome(name, name)
+        is_described = not self.declared.keys().isdisjoint([name, outcome.metric])
+        is_asked = name in self._asked and name != LENGTH  # any early end puts it into `named`
+        return is_asked or (is_described and self.is_described_by_user)
+
+    def drawing(self, name: str) -> Drawing | None:
+        """Return how the first figure that has no time axis shows a result, if any does."""
+        return next((drawing for drawing in self.figures.get(name, ()) if drawing.x != STEP), None)
+
     def is_asked_for(self, name: str) -> bool:
         """Return whether the user's settings or question name a metric."""
         return name in self._asked or name in self.defined
@@ -277,6 +296,8 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
         is_described_by_user=any(each.is_described_by_user for each in distinct),
         titles={key: title for each in reversed(distinct) for key, title in each.titles.items()},
         columns=frozenset().union(*(each.columns for each in distinct)),
+        figures=next((each.figures for each in distinct), {}),
+        drawn=chosen.drawn,
     )
 
 

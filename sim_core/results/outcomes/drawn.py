@@ -1,0 +1,83 @@
+"""Put the outcomes that a study's figures show first, so that the answer is about them.
+
+    a figure has                    its outcomes
+    `y: max(ill) / size`            that value, which is computed if it is no outcome yet
+    `y: state`, a category          the outcomes that were chosen for its values
+    `x: step, y: 100 * ill`         the outcomes that were chosen for `ill`, such as its peak
+
+The other outcomes stay in all tables. See `Meanings.is_told` for those that still get a sentence.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.results.outcomes.choice import with_chosen
+from quorumlab.sim_core.results.outcomes.expressions import with_expressions
+from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in, is_numeric_setting
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.settings.figures import STEP
+from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome
+
+
+def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord]:
+    """Return runs whose outcomes begin with those of the figures. The others must be chosen already."""
+    meanings = meanings_of(runs)
+    if not meanings.figures:
+        return runs
+    known = metric_names(runs)
+    chosen = meanings.outcomes or [
+        Outcome(name, name, is_given=True)
+        for name in (*meanings.main(known), *meanings.beyond_limit(known))
+    ]
+    clocks = {STEP}.union(*(run.courses for run in runs))
+    final = [
+        name
+        for name, drawings in meanings.figures.items()
+        if any(drawing.x not in clocks for drawing in drawings)
+        and not _is_theory(name, runs, known)
+    ]
+    evaluated = with_expressions(ledger, runs, final)
+    names = metric_names(evaluated)
+    drawn: dict[str, Outcome] = {}
+    for name in meanings.figures:
+        outcomes = _made_of(_operands(name), chosen)
+        if name in final and name in names:
+            outcome = meanings.outcome(name) or Outcome(name, name, is_given=True)
+            outcomes = (
+                [] if outcome.repeats == SETTING else [outcome._replace(is_minor=False, repeats="")]
+            )
+        drawn |= {outcome.name: outcome for outcome in outcomes if outcome.name not in drawn}
+    if not drawn:
+        return runs
+    return with_chosen(
+        evaluated,
+        [run.metrics for run in evaluated],
+        outcomes=(*drawn.values(), *(outcome for outcome in chosen if outcome.name not in drawn)),
+        added=(*meanings.added, *(name for name in names if name not in known)),
+        drawn=tuple(drawn),
+    )
+
+
+def _operands(name: str) -> Sequence[str]:
+    formula = arithmetic_in(name)
+    return formula.operands if formula else [name]
+
+
+def _is_theory(name: str, runs: Sequence[RunRecord], known: Collection[str]) -> bool:
+    """Return whether a `y` is computed from the settings alone."""
+    return name not in known and all(
+        operand not in known and is_numeric_setting(runs, operand) for operand in _operands(name)
+    )
+
+
+def _made_of(metrics: Sequence[str], outcomes: Sequence[Outcome]) -> list[Outcome]:
+    """Return the main outcomes of some metrics, of their states and of their shares."""
+    prefixes = tuple(metric + sign for metric in metrics for sign in ".=")
+    return [
+        outcome
+        for outcome in outcomes
+        if not outcome.is_minor
+        and (outcome.metric in metrics or outcome.metric.startswith(prefixes))
+    ]
