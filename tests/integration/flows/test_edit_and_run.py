@@ -75,6 +75,13 @@ def test_the_same_command_says_what_an_edit_has_done():
     assert "model.py changed. No metric has moved\n" in sweep("1,2").out
 
 
+def test_a_change_of_settings_is_not_compared_with_the_earlier_experiment():
+    named = "experiment.name=e", "experiment.keep_old=true"
+    sweep("1,2", *named)
+    done = sweep("1,2", *named, "experiment.seeds=[7,8,9]")
+    assert (done.code, "(0 reused)" in done.out, " against " in done.out) == (0, True, False)
+
+
 def test_today_against_yesterday():
     sweep("1,2,3", "experiment.name=monday")
     edit("delay = 0", "delay = 10")

@@ -1,6 +1,5 @@
 """Rarer ways in which experiments meet the runs of a calibration."""
 
-import re
 import subprocess
 import sys
 from pathlib import Path
@@ -28,8 +27,8 @@ def test_kept_calibration_is_whole_and_its_runs_are_not_compared(fit):
     done = calibrate("fit", 8, "experiment.keep_old=true")
     assert done.code == 0
     assert "is higher" not in done.out
-    (old,) = re.findall(r"not compared with (\S+),", done.out)
-    assert quorumlab.load(old).posterior.equals(fit.posterior)
+    (old,) = fit.folder.parent.glob("fit-2*")
+    assert quorumlab.load(old.name).posterior.equals(fit.posterior)
 
 
 def test_failed_runs_that_a_shorter_calibration_has_finished_are_no_loss(fit):

@@ -155,6 +155,21 @@ def test_last_of_forty_metrics_is_found():
     assert "no clear effect on m0, m1, m2, m3 and 35 more" in printed
 
 
+def test_table_names_the_outcomes_that_it_leaves_out():
+    def model(k, a):
+        return {f"a rather long name {n}": a ** (n + 1) + k for n in range(7)}
+
+    table = screen(findings_of(model, grid(a=[1, 2, 3]))).partition("\nMeans")[2]
+    assert table.startswith(", without a rather long name 6")
+    assert "No room for a rather long name 4 and a rather long name 5" in table
+
+
+def test_one_large_mean_does_not_round_the_others_to_whole_numbers():
+    means = [5.21, 5.64, 5.93, 140]
+    found = findings_of(lambda _, a: means[a], grid(a=range(4)))
+    assert found.glance.columns[1].cells == ["5.21", "5.64", "5.93", "140.00"]
+
+
 def test_five_factors_with_texts():
     points = grid(a=[1, 2, 3], b=[0, 1], c=[0, 1], d=[True, False], rule=["[red]x", "$y"])
     found = findings_of(lambda k, a, b, c, d, rule: a + 10 * (rule == "$y") + k, points, 3)

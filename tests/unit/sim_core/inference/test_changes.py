@@ -128,7 +128,10 @@ def test_one_common_seed_does_not_hide_the_others():
             record("a", k, {"wait": s}, seed=s, seed_is_given=True) for k, s in enumerate(seeds)
         ]
 
-    assert "wait is inconclusive: +165" in told(runs(1, 2, 3), runs(1, 200, 300))[1].texts[0]
+    assert (
+        "wait is inconclusive: 167 vs 2 before, +165"
+        in told(runs(1, 2, 3), runs(1, 200, 300))[1].texts[0]
+    )
 
 
 def test_a_curve_that_ends_as_before_is_named():

@@ -1,0 +1,60 @@
+"""Effects are judged on the scale of the study's figure."""
+
+import random
+from dataclasses import replace
+
+import pytest
+
+from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.settings.metrics.drawings import drawings_in
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
+from tests.support.statistics.sweeps import grid, report_of, runs_of
+
+POINTS = grid(rate=[0.02, 0.05, 0.1, 0.2, 0.4, 0.6, 1], layout="abc")
+
+
+def sentence(runs, **figure):
+    meanings = Meanings(figures=drawings_in({"f": {"y": "y", **figure}} if figure else {}))
+    return answer_of(report_of([replace(run, meanings=meanings) for run in runs])).texts[0]
+
+
+def slower_layout(sd, replicates):
+    def wait(seed, rate, layout):
+        noise = random.Random(f"{seed} {rate} {layout}").lognormvariate(0, sd)
+        return noise * (1.2 if layout == "a" else 1) / rate
+
+    return runs_of(wait, POINTS, replicates)
+
+
+@pytest.mark.parametrize("figure", [{}, {"x": "rate", "log": "y"}])
+def test_same_ratio_at_every_point_is_certain_beside_much_larger_means(figure):
+    found = sentence(slower_layout(0.08, 3), **figure)
+    assert found.startswith("y falls with rate (")
+    assert "differs with layout" in found
+    assert "unconfirmed" not in found
+
+
+@pytest.mark.parametrize("sd", [0, 0.01])
+def test_curves_that_are_parallel_on_a_logarithmic_axis_do_not_interact(sd):
+    runs = slower_layout(sd, 10)
+    assert "and most where layout is a" in sentence(runs, x="rate", log="x")
+    assert "where" not in sentence(runs, x="rate", log="y")
+
+
+def test_logarithmic_axis_compares_changes_by_their_ratio():
+    means = {"small": [1, 2, 10], "large": [50, 70, 100]}
+    runs = runs_of(lambda _, a, size: means[size][a], grid(a=range(3), size=means))
+    assert "and most where size is large (50 to 100)" in sentence(runs, x="a", log="x")
+    assert "by the largest ratio where size is small (1 to 10)" in sentence(runs, x="a", log="y")
+
+
+def test_mean_of_zero_has_no_ratio():
+    runs = runs_of(lambda _, a: 5 * a, grid(a=range(3)))
+    assert sentence(runs, x="a", log="y") == "y rises with a (0 to 10)"
+
+
+def test_factor_on_the_horizontal_axis_comes_first():
+    runs = runs_of(lambda _, a, b: 10 * a + b, grid(a=range(3), b=range(3)))
+    assert sentence(runs, x="parameters.b", color="a") == (
+        "y rises with b (10 to 12); rises with a (1 to 21)"
+    )
