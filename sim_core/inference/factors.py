@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from itertools import pairwise
 from operator import ne
 from typing import Any
 
@@ -175,17 +173,6 @@ class Factor:
         numbers = sorted(filter(_is_number, distinct_values))
         others = [value for value in distinct_values if not _is_number(value)]
         return (*numbers, *others) if others in ([], [None]) else distinct_values
-
-    @cached_property
-    def positions(self) -> list[float]:
-        """The positions of numeric levels on an axis. Infinity lies one step beyond the others.
-
-        >>> Factor("beds", (10, math.inf, 30)).positions
-        [10.0, 30.0, 50.0]
-        """
-        finite = [float(level) for level in self.levels if abs(level) < math.inf] or [0.0]
-        step = max((high - low for low, high in pairwise(finite)), default=1.0)
-        return [min(max(level, finite[0] - step), finite[-1] + step) + 0.0 for level in self.levels]
 
     def text(self, value: Any) -> str:
         """Return a value as text for an axis or a table."""

@@ -224,7 +224,7 @@ class _Tests:
         is_by_ratios = has_log_axis or (
             is_log is None and spans_powers_of_ten(values, self._samples)
         )
-        self._has_large_means = not has_log_axis and are_apart(self._samples, APART)
+        self._has_large_means = are_apart(self._samples, APART)
         if self._is_single:
             errors = np.full(len(cells), _roughness(values, self._codes))
             if is_by_ratios:
@@ -258,13 +258,14 @@ class _Tests:
         share = min(1.0, float(self._sizes @ term.fitted(self._means.values) ** 2) / self.squares)
         p = self._p(term, sums)
         # Whether a factor matters does not depend on the scale. Whether two factors interact does.
-        if (
-            p is not None
-            and self._has_large_means
-            and (len(term.axes) == 1 or self.surface.is_by_ratios)
-        ):
+        may_use_ratios = self._has_large_means and (
+            len(term.axes) == 1 or self.surface.is_by_ratios
+        )
+        if p is not None and may_use_ratios and not self.surface.has_log_axis:
             p = self._p_with_ratios(term, p)
-        is_plain = self._is_plain(term, share)
+        is_plain = self._is_plain(term, self._samples) or (
+            self._has_large_means and self._is_plain(term, list(map(np.log, self._samples)))
+        )
         is_shown = p is None or p < self._alpha or is_plain
         if self._is_single:
             is_large = share >= MOST and len(term.axes) == 1 < len(varying_axes(self._codes))
@@ -277,7 +278,7 @@ class _Tests:
         shape = Shape.DIFFERS if is_shown else Shape.NONE if is_small else Shape.UNCLEAR
         return replace(effect, shape=shape, share=share, p=p, is_small=is_small, is_plain=is_plain)
 
-    def _is_plain(self, term: Term, share: float) -> bool:
+    def _is_plain(self, term: Term, samples: Sequence[Values]) -> bool:
         """Return whether an effect stands far above the scatter of only two or three replicates.
 
         With so few seeds, the main test has hardly any degrees of freedom, and can miss an obvious
@@ -291,18 +292,11 @@ class _Tests:
         effect_freedom = len(term.levels[0]) - 1
         noise_freedom = int((self._sizes - 1).sum())
         rounding = self._gaps[0] ** 2 / 12 if self._is_small_count else 0.0
-        noise_share = (
-            sum(len(sample) * (sample.var() + rounding) for sample in self._samples) / self.squares
-            + ROUNDING
-        )
-        return bool(
-            fdtrc(
-                effect_freedom,
-                noise_freedom,
-                share / effect_freedom / (noise_share / noise_freedom),
-            )
-            < PLAIN
-        )
+        noise = sum(len(sample) * (sample.var() + rounding) for sample in samples)
+        noise += ROUNDING * self.squares
+        effect = self._sizes @ term.fitted(np.array([sample.mean() for sample in samples])) ** 2
+        ratio = effect / effect_freedom / (noise / noise_freedom)
+        return bool(fdtrc(effect_freedom, noise_freedom, ratio) < PLAIN)
 
     def _p(self, term: Term, sums: Estimates) -> float | None:
         """Return the p-value, or None if all replicates show the same effect, and not by chance."""

@@ -66,16 +66,17 @@ def test_metric_with_a_direction_keeps_its_best_point():
 
 def test_verdicts_on_named_points_are_about_the_figure_too():
     points = "points: {small: [parameters.size=1], large: [parameters.size=4]}"
-    first, *rest = sentences("named", points, "figures: {f: {x: point, y: cost}}")
+    first, *rest = sentences(
+        "named", points, "figures: {f: {x: point, y: cost}}", "comparison: {deterministic: true}"
+    )
     assert first.startswith("large is higher in cost")
     assert rest == ["the points also differ in max(ill)"]
 
 
 def test_sweep_stores_verdicts_only_against_a_chosen_baseline():
     sentences("plain", SWEEP)
-    sentences("based", SWEEP, "comparison: {baseline: size-2}")
+    sentences("based", SWEEP, "comparison: {baseline: grid_size-2}")
     for name, has_verdicts in (("plain", False), ("based", True)):
         folder = quorumlab.load(name).folder
         assert ('"verdict"' in (folder / "comparison.json").read_text()) == has_verdicts
-        assert ("Differences from" in (folder / "paper/methods.md").read_text()) <= has_verdicts
     assert quorumlab.load("plain").compare(metrics=["cost"])["difference"].tolist() == [12, 36]

@@ -40,9 +40,9 @@ def test_p_allows_for_all_points_and_agrees_with_the_verdict():
     assert first.p_adjusted == pytest.approx(6 * test.pvalue)
     assert first.found.ci_high == pytest.approx(test.confidence_interval().high)
     assert answer.texts[0] == (
-        "size-0 against before: cases is inconclusive: +10.0 ± 5.9, p = .055 after allowing for "
-        "the other tests; about 7 replicates would settle a difference of this size. "
-        "The verdict is the same at 2 more points"
+        "size-0 against before: cases is inconclusive: 20 vs 10 before, +10.0 ± 5.9, p = .055 "
+        "after allowing for the other tests; about 7 replicates would settle a difference of "
+        "this size. The verdict is the same at 2 more points"
     )
 
 

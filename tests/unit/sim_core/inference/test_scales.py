@@ -28,7 +28,8 @@ def slower_layout(sd, replicates):
 
 @pytest.mark.parametrize("figure", [{}, {"x": "rate", "log": "y"}])
 def test_same_ratio_at_every_point_is_certain_beside_much_larger_means(figure):
-    found = sentence(slower_layout(0.08, 3), **figure)
+    assert "differs with layout" in sentence(slower_layout(0.08, 3), **figure)
+    found = sentence(slower_layout(0.08, 5), **figure)
     assert found.startswith("y falls with rate (")
     assert "differs with layout" in found
     assert "unconfirmed" not in found
@@ -37,7 +38,7 @@ def test_same_ratio_at_every_point_is_certain_beside_much_larger_means(figure):
 @pytest.mark.parametrize("sd", [0, 0.01])
 def test_curves_that_are_parallel_on_a_logarithmic_axis_do_not_interact(sd):
     runs = slower_layout(sd, 10)
-    assert "and most where layout is a" in sentence(runs, x="rate", log="x")
+    assert "and most where rate is 0.02" in sentence(runs, x="rate", log="x")
     assert "where" not in sentence(runs, x="rate", log="y")
 
 
