@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.outcomes.choice import with_chosen
 from quorumlab.sim_core.results.outcomes.expressions import with_expressions
@@ -38,7 +39,9 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
         if any(drawing.x not in clocks for drawing in drawings)
         and not _is_theory(name, runs, known)
     ]
-    evaluated = with_expressions(ledger, runs, final)
+    evaluated = runs
+    for name in (name for name in final if name not in known):
+        evaluated = _with_value(ledger, evaluated, name)
     names = metric_names(evaluated)
     drawn: dict[str, Outcome] = {}
     for name in meanings.figures:
@@ -58,6 +61,15 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
         added=(*meanings.added, *(name for name in names if name not in known)),
         drawn=tuple(drawn),
     )
+
+
+def _with_value(ledger: Ledger, runs: list[RunRecord], name: str) -> list[RunRecord]:
+    """Return the runs with the value of a `y`, if it has any."""
+    try:
+        evaluated = with_expressions(ledger, runs, [name])
+    except UserError:  # drawing the figure reports it, and it must not prevent the answer
+        return runs
+    return evaluated if any(run.metrics.get(name) is not None for run in evaluated) else runs
 
 
 def _operands(name: str) -> Sequence[str]:
