@@ -87,6 +87,7 @@ FLAT = 0.15
 DOUBT = 0.4
 """A rise is "overall" unless an interval with this error rate rules out a setback."""
 MAX_CLAIMS = 3
+FEWEST_ON_A_RIDGE = 3
 MAX_QUOTED_PARTS = 6
 
 
@@ -258,6 +259,11 @@ class _Describer:
             if claim.turn is not None or claim.shape in MONOTONE_SHAPES:
                 return [claim]
         if len(distinct_kinds) > MAX_CLAIMS and (len(partners) > 1 or self._factor.is_number):
+            return None
+        # Where a turn moves out of the grid, a slice that still has it can pass for a rise or a fall.
+        has_turn = any(kind.shape in TURNS for kind in distinct_kinds)
+        is_over_numbers = all(self._factors[partner].is_number for partner in partners)
+        if has_turn and is_over_numbers and len(distinct_kinds) >= FEWEST_ON_A_RIDGE:
             return None
         boxed_claims = []
         strongest_first = sorted(
