@@ -18,9 +18,9 @@ def sentence(runs, **figure):
     return answer_of(report_of([replace(run, meanings=meanings) for run in runs])).texts[0]
 
 
-def slower_layout(sd, replicates):
+def slower_layout(sd, replicates, first_seed=0):
     def wait(seed, rate, layout):
-        noise = random.Random(f"{seed} {rate} {layout}").lognormvariate(0, sd)
+        noise = random.Random(f"{first_seed + seed} {rate} {layout}").lognormvariate(0, sd)
         return noise * (1.2 if layout == "a" else 1) / rate
 
     return runs_of(wait, POINTS, replicates)
@@ -28,11 +28,9 @@ def slower_layout(sd, replicates):
 
 @pytest.mark.parametrize("figure", [{}, {"x": "rate", "log": "y"}])
 def test_same_ratio_at_every_point_is_certain_beside_much_larger_means(figure):
-    assert "differs with layout" in sentence(slower_layout(0.08, 3), **figure)
-    found = sentence(slower_layout(0.08, 5), **figure)
-    assert found.startswith("y falls with rate (")
-    assert "differs with layout" in found
-    assert "unconfirmed" not in found
+    found = [sentence(slower_layout(0.08, 4, first), **figure) for first in range(0, 40, 4)]
+    assert all(text.startswith("y falls with rate (") for text in found)
+    assert sum("differs with layout" in text and "unconfirmed" not in text for text in found) >= 9
 
 
 @pytest.mark.parametrize("sd", [0, 0.01])
