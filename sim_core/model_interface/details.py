@@ -36,6 +36,7 @@ class Details(TypedDict, total=False):
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     empty_tables: list[str]
+    tables_of_conditions: dict[str, Any]  # see `runs.records.conditions`
     # Of the one run that is checked
     reproducible: bool
     gets_no_seed: bool

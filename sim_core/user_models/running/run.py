@@ -48,7 +48,7 @@ from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Prog
 from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.runs.files.run_files import PRINTED
-from quorumlab.sim_core.runs.records.conditions import CONDITIONS, tables_of_conditions
+from quorumlab.sim_core.runs.records.conditions import tables_of_conditions
 from quorumlab.sim_core.settings.metrics.names import stored_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
@@ -384,7 +384,7 @@ class ExternalRun(SeparateProcess):
             aside = self._loaded.checkout.own_folder
             details["tables"] = collected.add_records(records, self._replicate.number, aside)
             if conditions := tables_of_conditions(records, done.get("series", {})):
-                details[CONDITIONS] = conditions
+                details["tables_of_conditions"] = conditions
         if earlier := done.get("last_collected"):
             details["last_collected"] = {
                 stored_name(name): value for name, value in earlier.items()
