@@ -39,7 +39,7 @@ points: {}
 
 output:
   tables: true # verdicts, result tables, the report and paper/
-  plots: true # main: only the first figure and the time courses
+  plots: true
   bands: null # true: curves show the spread of the runs; null: only with uncertain inputs
   time: {unit: step, per_step: 1, start: null} # what a step means, such as a day
 

@@ -14,6 +14,7 @@ from quorumlab.sim_core.ledger.writer import QueueCounts
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, summarised
+from quorumlab.tasks.report.drawing.study_figures import pictures_in
 
 NO_WORK = Execution()
 
@@ -71,10 +72,14 @@ class Outcome:
     """The folder to which the experiment's files are written."""
 
     @property
+    def figures(self) -> list[Path]:
+        """The paths of the figures that have been written."""
+        return pictures_in(self.folder) if self.folder else []
+
+    @property
     def figure(self) -> Path | None:
-        """The path of the chart that shows the answer, or None if it has not been written."""
-        file = self.folder and self.folder / self.conclusion.main_files.get("plot", "")
-        return file if file and file.is_file() else None
+        """The path of the figure that shows the answer, or None if it has not been written."""
+        return next(iter(self.figures), None)
 
     @property
     def warnings(self) -> list[str]:

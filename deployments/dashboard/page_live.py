@@ -113,7 +113,7 @@ def _results(name: str, has_button: bool) -> None:  # noqa: FBT001 - `live` pass
 
 
 def _resources(name: str) -> None:
-    from quorumlab.sim_core.answers.charts.gallery import resource_curves  # slow
+    from quorumlab.dashboard.resource_chart import resource_curves  # slow
 
     history = read_resources(ui.workspace().experiment(name))
     if len(history) < MIN_SAMPLES:

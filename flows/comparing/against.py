@@ -128,7 +128,7 @@ def compare_against(
         drawn = draw_changes(changes, project)
         pictures = StudyFigures({"changes": drawn}, []).pictures
         page = replace(page, notes=drawn.warnings)
-        write_report(page, {"Changes": pictures} if pictures else {}, html_file)
+        write_report(page, pictures, html_file)
         console.print(f"report: {html_file}", soft_wrap=True, markup=False)
     rows = tuple(
         replace(c, point=f"{new}/{c.point}", baseline=f"{old}/{partners[c.point]}")

@@ -44,6 +44,7 @@ from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.meanings import directed, merged
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.report.origin import Origin, origin_of
 
@@ -206,13 +207,18 @@ def compare_experiments(
         console.print(opening, style="dim", markup=False)
     show_findings(in_detail(page), console, title)
     if html_file is not None:
-        from quorumlab.sim_core.answers.charts.gallery import render  # slow
+        from quorumlab.sim_core.figures.tables.source import Source  # they are slow
+        from quorumlab.tasks.report.drawing.study_figures import draw_defaults
         from quorumlab.tasks.report.page import ReportData, write_report
 
-        pictures = render(page.charts(partial(steps_in_parts, ledger)))
-        write_report(
-            ReportData(title, origins, selected_labels, selected_records, page), pictures, html_file
+        steps_of = partial(steps_in_parts, ledger)
+        time = configs[names[0]].output.time
+        source = Source(selected_records, None, ledger, steps_of, time, question.with_bands)
+        figures = draw_defaults(page, source, project_folder(), title, [".png"])
+        subject = ReportData(
+            title, origins, selected_labels, selected_records, page, notes=figures.warnings
         )
+        write_report(subject, figures.pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": metadata, "notes": notes}
 

@@ -25,6 +25,7 @@ from quorumlab.sim_core.results.records.record import records_where
 from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.meanings import directed
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.tables.layouts import SEEDS, named
 from quorumlab.sim_core.tables.request import ROW, Request
 from quorumlab.sim_core.tables.runs import TableResults, results_of_table
@@ -140,9 +141,10 @@ def _filter_runs(table: TableResults, where: Where) -> TableResults:
 def _write_page(
     source: str, table: TableResults, findings: Findings, notes: Sequence[str], file: Path
 ) -> None:
-    from quorumlab.sim_core.answers.charts.gallery import render  # slow
+    from quorumlab.sim_core.figures.tables.source import Source  # they are slow
+    from quorumlab.tasks.report.drawing.study_figures import draw_defaults
     from quorumlab.tasks.report.page import ReportData, write_report
 
-    pictures = render(findings.charts(lambda _: ()))
+    figures = draw_defaults(findings, Source(table.runs), project_folder(), source, [".png"])
     subject = ReportData(Path(source).name, [], table.labels, table.runs, findings, reading=notes)
-    write_report(subject, pictures, file)
+    write_report(replace(subject, notes=figures.warnings), figures.pictures, file)

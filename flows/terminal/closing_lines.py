@@ -105,6 +105,8 @@ def places_of_results(outcome: Outcome, session: Session, link: Callable[[str], 
     for title, name in {**files, **outcome.conclusion.main_files}.items():
         if (session.folder / name).exists():
             lines.append(f"{title:<12} {_relative_path(session.folder / name)}")
+    if outcome.figure is not None:
+        lines.append(f"{'plot':<12} {_relative_path(outcome.figure)}")
     pages: dict[str, str | None] = {}
     if REPORT in session.pages:
         pages["dashboard"] = session.pages[REPORT]

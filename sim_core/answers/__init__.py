@@ -28,7 +28,7 @@ no code reads one back.
 - `tables` has the form of all tables, and `point_tables` fills it with means and settings. `names`
   words factors, values, points and results, with or without the study's titles.
 - `of_study` has a study's own figures, and `title_checks` finds the titles that name nothing.
-  `charts/` has the default charts.
+  `pictures/` has the figures of a study that names none.
 
 For example, this is all that a new kind of study must return to appear in every output:
 

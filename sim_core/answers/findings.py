@@ -2,7 +2,7 @@
 
 That works because the fields name forms of output, and not kinds of result. There is no field for a
 posterior or for Sobol' indices. A method turns those into sentences (`answer`), columns of
-numbers (`tables`), charts, files (`documents`) and numbers for MLflow (`metrics`). Its own objects travel in
+numbers (`tables`), `figures`, files (`documents`) and numbers for MLflow (`metrics`). Its own objects travel in
 `analyses`, for Python. Only `comparison` has a type of its own, since several methods compare points.
 
 Outputs differ in their space, and only the method knows which results matter most. So the method
@@ -11,13 +11,12 @@ can also give short forms:
     in full     where room is short
     `answer`    `headline`, from `short_answer`
     `tables`    `overview`, from `short_tables`
-    `charts`    `glance`, a table for outputs without pictures
+    `figures`   `glance`, a table for outputs without pictures
     `answer`    `shapes`, a table for most statements on a sweep
 
 `tables` is a function of `Names`, because the terminal shows the names from the code, and the report
-the study's titles. `charts` and `views` are functions, because importing Altair takes most of a second,
-and charts of curves read every step of their runs. A command that only prints the answer pays for neither.
-A chart is a Vega-Lite specification, since a format of our own would only repeat Vega-Lite.
+the study's titles. `figures` and `views` are functions, because the libraries that draw are slow to import,
+and time courses read every step of their runs. A command that only prints the answer pays for neither.
 
 To show something new, put it into one of these fields in the method. Do not teach an output to
 recognise the method.
@@ -25,17 +24,16 @@ recognise the method.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.answers.names import PLAIN, Names
+from quorumlab.sim_core.answers.pictures.forms import DefaultFigures
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable
-from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings.prose import Sentence
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -43,8 +41,6 @@ if TYPE_CHECKING:  # it is slow to import
     from quorumlab.sim_core.figures.charts.views import Views
 
 
-Charts = Callable[[StepsOf], Iterable[Section]]
-"""Makes charts when an output needs them, given a reader of the runs' steps."""
 Tables = Callable[[Names], Sequence[ReportTable]]
 """Makes tables with the names that an output wants."""
 
@@ -69,8 +65,8 @@ class Findings:
     warnings: Sequence[Doubt] = ()
     tables: Tables = _nothing
     """Makes all tables in full, for the report and for a paper."""
-    charts: Charts = _nothing
-    """Makes the charts. The first chart shows the answer."""
+    figures: DefaultFigures = _nothing
+    """Makes the figures for a study that names none. The first one shows the answer."""
     methods: Sequence[Sentence] = ()
     """Sentences for the methods section of a paper."""
     documents: Mapping[str, Any] = field(default_factory=dict)
@@ -97,14 +93,12 @@ class Findings:
     remarks: Sequence[str] = ()
     """Sentences on how the rounds of the study went."""
     main_files: Mapping[str, str] = field(default_factory=dict)
-    """The files to point out, by their display names."""
+    """The files to point out besides the first figure, by their display names."""
     next_steps: Sequence[NextStep] = ()
     glance: ReportTable | None = None
-    """The first chart as a table, for outputs without pictures. It replaces the first of the `overview`."""
+    """The first figure as a table, for outputs without pictures. It replaces the first of the `overview`."""
     views: Callable[[], Views] | None = None
     """Makes the charts whose metric and axes the reader chooses."""
-    figure_files: Sequence[str] = ()
-    """The pictures of the figures that the study names."""
     shapes: Callable[[], ReportTable | None] | None = None
     """Makes a table that can stand for the statements whose `metric` names one of its rows."""
 

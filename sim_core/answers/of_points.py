@@ -21,6 +21,7 @@ from quorumlab.sim_core.answers.comparisons.tables import (
 )
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
+from quorumlab.sim_core.answers.pictures.forms import DefaultFigure
 from quorumlab.sim_core.answers.point_tables import (
     are_numbered,
     means_of,
@@ -31,7 +32,6 @@ from quorumlab.sim_core.answers.sweeps.shapes_table import shapes_table
 from quorumlab.sim_core.answers.sweeps.tables import effects_table, glance_at
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.factors import (
     PointResult,
     factors_of,
@@ -44,15 +44,13 @@ from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
-from quorumlab.sim_core.results.records.interventions import change_steps
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, records_where
-from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.settings.experiment import TimeConfig
-from quorumlab.sim_core.text.escaping import for_file
 
 if TYPE_CHECKING:  # slow to import
     from quorumlab.sim_core.figures.charts.views import Views
+    from quorumlab.sim_core.figures.tables.source import Source
 MAX_STATEMENTS = 12
 MAX_LEADING = 4
 FEW_ROWS = 12
@@ -103,13 +101,17 @@ def compared(
 
 
 def of_slice(found: Findings, where: Where) -> Findings:
-    """Return findings whose heading says which slice they are about."""
+    """Return findings whose heading and captions say which slice they are about."""
     if not where:
         return found
     heading = found.answer.heading
     start = heading.removesuffix("?")
     heading = f"{start}, where {in_words(where)}{heading[len(start) :]}"
-    return replace(found, answer=replace(found.answer, heading=heading))
+
+    def figures(source: Source) -> Iterator[DefaultFigure]:
+        return (each.with_note(f"where {in_words(where)}") for each in found.figures(source))
+
+    return replace(found, answer=replace(found.answer, heading=heading), figures=figures)
 
 
 def findings_of_points(
@@ -119,7 +121,7 @@ def findings_of_points(
     time: TimeConfig | None = None,
     intervals: Sequence[Mapping[str, Interval]] = (),
 ) -> Findings:
-    """Return the answer, tables and charts for the given points.
+    """Return the answer, tables and figures for the given points.
 
     Args:
         labels: The labels of the points.
@@ -147,30 +149,28 @@ def findings_of_points(
     def overview(names: Names) -> list[ReportTable]:
         return [means_of(points, meanings, names), *percentile_tables(report, names)]
 
+    means = {point.label: point.intervals for point in points}
+
     @cache
     def views() -> Views:
         from quorumlab.sim_core.figures.charts.views import Views  # slow
         from quorumlab.sim_core.figures.tables.source import Source
 
-        means = {point.label: point.intervals for point in points}
         return Views(layout, Source(records, sweep, time=time or TimeConfig(), known_means=means))
 
-    def charts(steps_of: StepsOf) -> Iterator[Section]:
-        from quorumlab.sim_core.answers.charts.gallery import sections  # slow
+    def figures(source: Source) -> Iterator[DefaultFigure]:
+        from quorumlab.sim_core.answers.pictures.of_points import figures_of_points  # slow
 
-        return sections(points, report, steps_of, views())
+        own = replace(source, runs=records, sweep=sweep, known_means=means)
+        return figures_of_points(own, layout, report)
 
-    figure = for_file(sweep.figure) if report and sweep and report.is_sweep else "intervals"
-    if change_steps(records):
-        figure = "intervention"
     return Findings(
         answer,
         tables=tables,
-        charts=charts,
+        figures=figures,
         comparison=report,
         short_answer=answer.statements[:MAX_LEADING] if report and report.is_sweep else (),
         short_tables=overview,
-        main_files={"plot": f"plots/{figure}.png"},
         glance=glance,
         shapes=partial(shapes_table, sweep) if report and sweep and report.is_sweep else None,
         views=views if layout.factors and any(record.metrics for record in records) else None,

@@ -1,4 +1,4 @@
-"""The figures that a study names. `tasks/report/drawing/study_figures.py` draws them, in place of the default charts."""
+"""The figures that a study names. `tasks/report/drawing/study_figures.py` draws them, in place of the default ones."""
 
 from __future__ import annotations
 
@@ -18,14 +18,10 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.text.escaping import for_file
 
 if TYPE_CHECKING:  # they are slow to import
     from quorumlab.sim_core.figures.tables.source import Source
     from quorumlab.sim_core.ledger.store import Ledger
-
-FIGURES = "Figures"
-"""The title of their section."""
 
 
 def within(figure: Figure, where: Where) -> Figure:
@@ -71,10 +67,10 @@ def source_of(
     return Source(results.records, sweep, ledger, steps_of, time, config.has_bands, means)
 
 
-def with_figures(
+def with_title_doubts(
     found: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
 ) -> Findings:
-    """Return findings with the files of the study's figures, and with warnings about its titles.
+    """Return findings with warnings about the study's titles.
 
     Args:
         found: The findings to extend.
@@ -82,12 +78,7 @@ def with_figures(
         ledger: The ledger, from which the names of series are read.
         config: The configuration, with the figures and titles.
     """
-    found = replace(found, warnings=(*found.warnings, *_title_doubts(results, ledger, config)))
-    figures = config.named_figures
-    if not figures:
-        return found
-    files = [f"plots/{for_file(name, figures)}.png" for name in figures]
-    return replace(found, main_files={**found.main_files, "plot": files[0]}, figure_files=files)
+    return replace(found, warnings=(*found.warnings, *_title_doubts(results, ledger, config)))
 
 
 def _title_doubts(

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.answers.of_study import with_figures
+from quorumlab.sim_core.answers.of_study import with_title_doubts
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -36,7 +36,7 @@ def findings_of(method: Method, so_far: History) -> Findings:
     found = replace(found, warnings=tuple(warnings), is_sample=method.traits.is_sample)
     if question := method.config.experiment.question:
         found = replace(found, answer=replace(found.answer, heading=question))
-    return with_figures(found, so_far.results, so_far.ledger, method.config)
+    return with_title_doubts(found, so_far.results, so_far.ledger, method.config)
 
 
 def warnings_of_runs(method: Method, results: ExperimentResults) -> Sequence[Doubt]:

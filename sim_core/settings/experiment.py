@@ -240,7 +240,7 @@ class OutputConfig(Frozen):
     """Whether quorumlab computes verdicts and sensitivity indices, and writes the result tables,
     the report and `paper/`."""
     plots: bool | Literal["main"] = True
-    """Whether quorumlab writes plots. `main` writes only the first figure and the time courses."""
+    """Whether quorumlab writes plots. `main` means the same as `true`."""
     bands: bool | None = None
     """Whether curves show the median of the runs with their 50 % and 95 % bands, and quorumlab
     reports when two curves differ. The default is true if the experiment has uncertain inputs."""

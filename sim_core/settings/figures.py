@@ -13,6 +13,7 @@ checked without points. `figures/tables` computes the table of a description, an
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from operator import not_
 from typing import Annotated, Any, Literal
 
@@ -21,6 +22,7 @@ from pydantic.json_schema import SkipJsonSchema
 
 from quorumlab.sim_core.schema import Frozen
 from quorumlab.sim_core.settings.titles import Titles
+from quorumlab.sim_core.text.escaping import yaml_line
 
 SECTION = "figures"
 STEP = "step"
@@ -118,6 +120,22 @@ class Figure(Frozen):
                 f"estimator: {self.estimator}. Use estimator: mean or median, or another kind"
             )
         return self
+
+
+def as_yaml(figures: Mapping[str, Figure]) -> str:
+    """Return the section of a study that has these figures, with a line for each.
+
+    >>> print(as_yaml({"waits": Figure(x="rate", y="wait", where={"rule": "no"})}))
+    figures:
+      waits: {x: rate, y: wait, where: {rule: 'no'}}
+    """
+    lines = [f"{SECTION}:"]
+    for name, figure in figures.items():
+        fields = figure.model_dump(mode="json", exclude_defaults=True)
+        for key, value in fields.items():
+            fields[key] = value[0] if isinstance(value, list) and len(value) == 1 else value
+        lines.append(f"  {yaml_line({name: fields})[1:-1]}")
+    return "\n".join(lines)
 
 
 def _described_or_function(given: Any) -> Any:

@@ -174,13 +174,24 @@ def for_json(value: Any) -> Any:
 
 def yaml_text(values: Mapping[str, Any]) -> str:
     """Return plain values as YAML. Unlike OmegaConf's writer, it takes `${` for text."""
+    return _as_yaml(values)
+
+
+def yaml_line(values: Mapping[str, Any]) -> str:
+    """Return plain values as YAML between braces, on one line."""
+    return _as_yaml(values, default_flow_style=True, width=math.inf).rstrip()
+
+
+def _as_yaml(values: Mapping[str, Any], **options: Any) -> str:
     import yaml  # type: ignore[import-untyped]  # slow to import
 
     class Dumper(yaml.SafeDumper):  # type: ignore[misc]
         """Also quotes texts like 1e3, which other readers take for numbers."""
 
     Dumper.add_implicit_resolver("tag:yaml.org,2002:float", EXPONENT, list("+-0123456789"))
-    return str(yaml.dump(dict(values), Dumper=Dumper, allow_unicode=True, sort_keys=False))
+    return str(
+        yaml.dump(dict(values), Dumper=Dumper, allow_unicode=True, sort_keys=False, **options)
+    )
 
 
 def fits_one_column(values: Iterable[Any]) -> bool:

@@ -182,8 +182,7 @@ def _further_figures(outcome: Outcome) -> Iterator[str]:
 
     The number is limited because Prefect stores the whole artifact, including its images.
     """
-    for name in outcome.conclusion.figure_files[1:MAX_FIGURES] if outcome.folder else ():
-        picture = Path(outcome.folder or "", name)
+    for picture in outcome.figures[1:MAX_FIGURES]:
         address = as_data_url(picture)
         if address:
             yield f"![{for_markdown(picture.stem)}]({address})"
@@ -191,7 +190,7 @@ def _further_figures(outcome: Outcome) -> Iterator[str]:
 
 
 def _caption(outcome: Outcome, picture: Path | None) -> str:
-    if picture is None or outcome.folder is None or not outcome.conclusion.figure_files:
+    if picture is None or outcome.folder is None:
         return ""
     return captions_in(outcome.folder).get(picture.stem, "")
 

@@ -1,11 +1,11 @@
 """Call a slow library in a child process, while the driver continues with other work.
 
-Great Expectations takes seconds to import, and vl-convert holds the global interpreter lock while
-it draws. In the driver, either would stall the scheduler and delay the answer. For example:
+Great Expectations takes seconds to import. In the driver, that would stall the scheduler and delay the
+answer. For example:
 
-    DRAWING = PreparedPool(start_engine, most=4)
-    DRAWING.start()                          # early: each helper calls `start_engine`
-    png = DRAWING.call(as_png, svg)          # later: a free helper does the work
+    VALIDATOR = PreparedPool(import_library)
+    VALIDATOR.start()                        # early: each helper calls `import_library`
+    result = VALIDATOR.call(check, rows)     # later: a free helper does the work
 
 Such a child process is a *helper*. Helpers are only started if they can be forked. A helper that
 started as a new interpreter would spend more time on imports than it saves. In a notebook, the

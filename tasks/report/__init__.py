@@ -1,11 +1,11 @@
 """Write a study's findings in formats for people and for programs.
 
 The study's method, such as a sweep or a calibration, has already built the `Findings`: the answer,
-warnings, tables and charts. The modules in this package only format them, so a new kind of study
+warnings, tables and figures. The modules in this package only format them, so a new kind of study
 needs no change here. The outputs and their modules are:
 
     report.html                        page, with templates/
-    charts and figures                 drawing/
+    figures                            drawing/
     a notebook's cell                  notebook
     Prefect, MLflow and archives       markdown
     tables and methods for a paper     paper, methods, references
@@ -13,6 +13,6 @@ needs no change here. The outputs and their modules are:
     model, commit and command          origin
     large JSON files, Parquet tables   files/
 
-For example, `tasks/stages/write_results.py` writes the charts with `write_pictures`, and passes them to
+For example, `tasks/stages/write_results.py` draws the figures with `draw_figures`, and passes them to
 `write_report`.
 """

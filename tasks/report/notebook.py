@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Sequence
 
 from quorumlab.sim_core.answers.findings import Findings
@@ -13,14 +12,16 @@ from quorumlab.tasks.report.templates import template
 MAX_ROWS = 12
 
 
-def notebook_view(name: str, records: Sequence[RunRecord], found: Findings, svg: str | None) -> str:
+def notebook_view(
+    name: str, records: Sequence[RunRecord], found: Findings, image: str | None
+) -> str:
     """Return HTML that inherits the notebook's style, and needs no script or internet access.
 
     Args:
         name: The experiment's name.
         records: The experiment's runs.
         found: The findings to show.
-        svg: The answer's chart as SVG, if there is one.
+        image: The answer's figure as an element of HTML, if there is one.
     """
     records = whole_runs(records)
     tables = found.overview()[1 if found.glance else 0 :]
@@ -31,5 +32,5 @@ def notebook_view(name: str, records: Sequence[RunRecord], found: Findings, svg:
         error=next((record.error.partition("\n")[0] for record in records if record.error), None),
         found=found,
         tables=[table.head(MAX_ROWS) for table in tables],
-        picture=svg and base64.b64encode(svg.encode()).decode(),
+        image=image,
     )

@@ -1,6 +1,6 @@
 """Write the results of an experiment as a self-contained HTML page.
 
-Charts are embedded as SVG. Only the interactive chart needs Vega, which adds 0.9 MB. The page's
+Figures are embedded as PNG. Only the interactive chart needs Vega, which adds 0.9 MB. The page's
 content security policy allows only the scripts whose hashes it lists, and Vega interprets
 expressions without `eval`.
 """
@@ -27,7 +27,6 @@ from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.answers.of_study import FIGURES
 from quorumlab.sim_core.answers.point_tables import are_numbered, settings_of, with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.figures.charts.browser import vega_script
@@ -38,21 +37,21 @@ from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.figures import as_yaml
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.doubts import UNFINISHED
+from quorumlab.tasks.report.drawing.study_figures import Picture
 from quorumlab.tasks.report.methods import Methods, methods_of
 from quorumlab.tasks.report.origin import Origin, origin_of
 from quorumlab.tasks.report.templates import FOLDER, template
 
 if TYPE_CHECKING:  # they are slow to import
-    from quorumlab.sim_core.answers.charts.gallery import Gallery
     from quorumlab.sim_core.figures.charts.theme import Drawing
     from quorumlab.sim_core.ledger.tables import Experiment
 
 MAX_SENTENCES = 12
 MAX_GAPS = 50
-APPENDIX = "Resources"
 
 
 @dataclass(frozen=True)
@@ -112,16 +111,16 @@ def report_data(
     )
 
 
-def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
-    """Write the report as a self-contained page. `pictures` holds the charts by section."""
+def write_report(subject: ReportData, pictures: Sequence[Picture], file: Path) -> None:
+    """Write the report as a self-contained page. The first picture shows the answer."""
     write_whole(file, report_page(subject, pictures))
 
 
-def report_page(subject: ReportData, pictures: Gallery) -> str:
+def report_page(subject: ReportData, pictures: Sequence[Picture]) -> str:
     """Return the HTML of the report.
 
-    These sections are expanded: the answer and its chart, the figures, the interactive chart, and
-    the points. All other sections are collapsed.
+    These sections are expanded: the answer and its figure, the other figures, the interactive chart,
+    and the points. All other sections are collapsed.
     """
     findings = subject.findings
     report = (
@@ -133,30 +132,25 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     points = point_results(subject.labels, first_runs)
     has_settings = report is not None or not are_numbered(points)
     style = _read_asset("report.css")
-    if pictures:
-        from quorumlab.sim_core.figures.charts.theme import dark_style
+    is_sweep = findings.comparison is not None and findings.comparison.is_sweep
+    views = findings.views().for_page() if findings.views and pictures else None
+    scripts = []
+    if views:
+        from quorumlab.sim_core.figures.charts.theme import dark_style  # slow
 
         style += dark_style()
-    sections = {title: list(charts) for title, charts in pictures.items()}
-    appendix = sections.pop(APPENDIX, [])
-    lead = next(iter(sections.values())).pop(0) if sections else None
-    is_sweep = findings.comparison is not None and findings.comparison.is_sweep
-    has_factors = "Factors" in pictures or FIGURES in pictures
-    views = findings.views().for_page() if findings.views and has_factors else None
-    scripts = [vega_script(), _read_asset("embed.js"), _read_asset("explorer.js")] if views else []
-    figures = sections.pop(FIGURES, [])
+        scripts = [vega_script(), _read_asset("embed.js"), _read_asset("explorer.js")]
     failures = failures_of(subject.records)
-    is_explored = (
-        lead is not None and lead.name.startswith(("over_", "map_")) and not findings.figure_files
-    )
+    chosen = {each.name: each.description for each in pictures if each.description}
     return template().render(
-        figures=figures,
+        lead=next(iter(pictures), None),
+        figures=pictures[1:],
+        descriptions=as_yaml(chosen) if chosen and subject.plot_command else "",
         subject=subject,
         report=report,
         is_sweep=is_sweep,
-        # The author's own figure answers a sweep's question faster than our sentences do.
-        is_figure_first=is_sweep and bool(findings.figure_files) and not failures,
-        is_lead_explored=bool(views) and is_sweep and is_explored,
+        # A figure answers a sweep's question faster than our sentences do.
+        is_figure_first=is_sweep and not failures,
         views=views,
         scripts=[*scripts, _read_asset("sorting.js"), _read_asset("place.js")],
         style=style,
@@ -176,9 +170,6 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         )
         if report
         else {},
-        lead=lead,
-        sections=sections,
-        appendix=appendix,
         explanations=[*(explanations(report) if report else ()), *findings.footnotes],
         gaps=_gaps(subject),
         min_mean=MIN_MEAN,

@@ -8,19 +8,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import chain, product
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.latex import for_latex
 from quorumlab.sim_core.text.math_titles import as_latex, as_plain
+from quorumlab.tasks.report.drawing.study_figures import Picture
 from quorumlab.tasks.report.files.result_folder import ResultFolder
 from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData
-
-if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.figures.charts.theme import Picture
 
 CAPTIONS = ("captions.md", "captions.tex")
 TABLES_PER_PAGE = 10

@@ -11,9 +11,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.answers.of_study import FIGURES, source_of
+from quorumlab.sim_core.answers.of_study import source_of
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
@@ -28,12 +27,10 @@ from quorumlab.tasks.report.drawing.figure_functions import Drawn, project_of
 from quorumlab.tasks.report.drawing.study_figures import (
     StudyFigures,
     captions_in,
+    draw_defaults,
     draw_descriptions,
 )
 from quorumlab.tasks.report.page import ReportData, report_data, report_page
-
-if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.answers.charts.gallery import Gallery
 
 
 class SoFar:
@@ -56,13 +53,15 @@ class SoFar:
         )
 
     def figures(self) -> StudyFigures:
-        """Draw the figures that the study names, as PNG."""
+        """Draw the figures that the study names, or else the default ones, as PNG."""
         config = self._config
-        if not config.named_figures or not self._has_results:
+        if not self._has_results:
             return StudyFigures({}, [])
         steps_of = partial(steps_in_parts, self._ledger)
         source = source_of(self.findings, self.results, self._ledger, config, steps_of)
         project = project_of(config, self._ledger.workspace)
+        if not config.named_figures:
+            return draw_defaults(self.findings, source, project, "so far", [".png"])
         drawn = dict(draw_descriptions(config, source, project, "so far", [".png"]))
         notes = [f"figures.{name}: {text}" for name in drawn for text in drawn[name].warnings]
         drawn |= {name: self._stored(name) for name in config.figure_functions}
@@ -73,19 +72,14 @@ class SoFar:
         return StudyFigures({name: drawn[name] for name in config.named_figures}, notes)
 
     def page(self, verdict: str = "") -> str:
-        """Return the report as HTML. Without figures of the study, it has the main charts.
+        """Return the report as HTML.
 
         Args:
             verdict: For a scheduled experiment, the HTML that leads the page.
         """
         figures = self.figures()
-        pictures: Gallery = {FIGURES: figures.pictures} if figures.pictures else {}
-        if not pictures and self._has_results:
-            from quorumlab.sim_core.answers.charts.gallery import main_charts, render  # slow
-
-            charts = self.findings.charts(partial(steps_in_parts, self._ledger))
-            pictures = render(charts if self._has_ended else main_charts(charts))
-        return report_page(replace(self.subject, notes=figures.warnings, verdict=verdict), pictures)
+        subject = replace(self.subject, notes=figures.warnings, verdict=verdict)
+        return report_page(subject, figures.pictures)
 
     @property
     def _has_results(self) -> bool:

@@ -10,15 +10,15 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from quorumlab.sim_core.answers.documents import comparison_rows
-from quorumlab.sim_core.answers.of_study import FIGURES, source_of
+from quorumlab.sim_core.answers.of_study import source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
 from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
@@ -35,26 +35,19 @@ from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS, project_of
-from quorumlab.tasks.report.drawing.pictures import DRAWERS, write_pictures
-from quorumlab.tasks.report.drawing.study_figures import RECORD as OF_FIGURES
-from quorumlab.tasks.report.drawing.study_figures import draw_figures
+from quorumlab.tasks.report.drawing.study_figures import Picture, draw_defaults, draw_figures
 from quorumlab.tasks.report.files.json_files import reading_json, write_json
 from quorumlab.tasks.report.files.result_folder import PAGE, VERDICT, ResultFolder
-from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
+from quorumlab.tasks.report.page import report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
-
-if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.answers.charts.gallery import Gallery
-    from quorumlab.sim_core.figures.charts.sections import Section
 
 RECORD = "made.json"
 SUMMARY = "summary.json"
 RUNS = "runs.parquet"
 STEPS = "steps.parquet"
-MIN_SAMPLES_OF_CURVE = 3
-EDITION = 4
+EDITION = 5
 """Raise this number after you correct what the files show. A repeated command then writes them again."""
 
 
@@ -98,7 +91,7 @@ def write_results(
 
 def _style_of_figures(session: Session) -> str | None:
     """Return a hash of the project's `matplotlibrc`, if the study's figures use one."""
-    if not session.config.named_figures:
+    if not session.config.output.plots:
         return None
     file = project_of(session.config, session.workspace.folder) / SETTINGS_FILE
     return sha256_of_file(file) if file.is_file() else None
@@ -203,12 +196,10 @@ def steps_source(session: Session) -> StepsOf:
 
 
 def make_files(session: Session, outcome: Outcome) -> list[Path]:
-    """Write the tables, charts and report, and return their paths."""
+    """Write the tables, figures and report, and return their paths."""
     config = session.config
     if config.output.plots and config.figure_functions:
         FUNCTIONS.start()
-    elif config.output.plots and not config.named_figures:
-        DRAWERS.start()  # the helpers start their drawing engines while the tables are written
     files = _write_tables(session, outcome) if config.output.tables else []
     if not config.output.tables and not config.output.plots:
         return files
@@ -221,46 +212,41 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
         subject = replace(subject, verdict=verdict_in(session.folder))
     (origin,) = subject.origins
     made_by = origin.in_a_line
-    pictures: Gallery = {}
-
-    def add_data_sets() -> None:
-        if config.output.tables:
-            files.extend(_write_data_sets(session, outcome))
-
-    if config.output.plots and config.named_figures:
-        add_data_sets()
+    pictures: list[Picture] = []
+    if config.output.tables:
+        files += _write_data_sets(session, outcome)
+    if config.output.plots:
         pictures, plots = _write_figures(session, outcome, made_by)
         files += plots
-    elif config.output.plots:
-        ResultFolder(session.folder).withdraw([OF_FIGURES])
-        pictures, plots = write_pictures(
-            _charts(session, outcome), session.folder / "plots", made_by, meanwhile=add_data_sets
-        )
-        files += plots
-    else:
-        add_data_sets()
     if config.output.tables:
         page = session.folder / PAGE
         write_report(subject, pictures, page)
         files += [page, *write_paper(subject, made_by, session.folder / "paper")]
         if config.output.plots:
-            files += write_captions(pictures.get(FIGURES, []), made_by, session.folder)
+            files += write_captions(pictures, made_by, session.folder)
     return files
 
 
-def _write_figures(session: Session, outcome: Outcome, origin: str) -> tuple[Gallery, list[Path]]:
-    """Write the figures that the study names. Return their pictures and their files."""
+def _write_figures(
+    session: Session, outcome: Outcome, origin: str
+) -> tuple[list[Picture], list[Path]]:
+    """Write the figures that the study names, or else the default ones. Return their pictures and their files."""
     config = session.config
     steps_of = steps_source(session)
     source = source_of(outcome.conclusion, outcome.results, session.ledger, config, steps_of)
-    figures = draw_figures(config, source, outcome.name, session.workspace.folder, origin)
+    workspace = session.workspace.folder
+    if config.named_figures:
+        figures = draw_figures(config, source, outcome.name, workspace, origin)
+    else:
+        figures = draw_defaults(outcome.conclusion, source, project_of(config, workspace), origin)
     for warning in figures.warnings:
         session.warn(warning)
-    ResultFolder(session.folder).withdraw([f"plots/{name}" for name in figures.files_of_failed])
+    outdated = [*figures.files_of_failed, *figures.files_it_replaces(session.folder)]
+    ResultFolder(session.folder).withdraw([f"plots/{name}" for name in outdated])
     files = [*figures.write(session.folder / "plots"), figures.write_record(session.folder)]
     if figures.files_of_failed:  # a missing file keeps the others from passing for complete
         files.append(session.folder / "plots" / figures.files_of_failed[0])
-    return {FIGURES: figures.pictures} if figures.pictures else {}, files
+    return figures.pictures, files
 
 
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
@@ -282,19 +268,6 @@ def _write_data_sets(session: Session, outcome: Outcome) -> list[Path]:
     from quorumlab.tasks.report.files.data_sets import write_data_sets
 
     return write_data_sets(session.workspace.folder, session.folder, records, session.warn)
-
-
-def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
-    from quorumlab.sim_core.answers.charts.gallery import main_charts, resource_curves
-
-    findings = outcome.conclusion
-    is_main = session.config.output.plots == "main"
-    sections = findings.charts(steps_source(session))
-    yield from main_charts(sections) if is_main else sections
-    if outcome.effort.executions and not is_main:
-        history = read_resources(session.folder)
-        if len(history) >= MIN_SAMPLES_OF_CURVE:
-            yield APPENDIX, {"resources": resource_curves(history)}
 
 
 def write_summary(session: Session, outcome: Outcome) -> None:

@@ -160,8 +160,8 @@ class Results(RunData, ResultCharts):
         """Return an Altair chart with a heading and tooltips. For a paper, use `figure`.
 
         Args:
-            name: The metric to draw, or the name of a chart in the folder `plots/`, such as
-                `"intervals"`. The default is the chart of the answer.
+            name: The metric to draw, or the name of a figure that has a description, such as
+                `"outcomes"`. The default is the figure of the answer.
             metric: An alias of `y`.
             x: The quantity on the horizontal axis: a factor, `"step"`, a series with the time of
                 each event, or another outcome. The chart averages over factors that no argument
@@ -240,8 +240,9 @@ class Results(RunData, ResultCharts):
         and its lines have labels. pyplot does not know it, and your `rcParams` stay as they are.
 
         Args:
-            name: One of the study's `figures`. The other arguments then replace its fields, except
-                that `where` and `titles` add to them. If that figure is a function, it is called.
+            name: One of the study's `figures`, or if it has none, a default figure such as
+                `"outcomes"` or `"fit"`. The other arguments then replace its fields, except that
+                `where` and `titles` add to them. If that figure is a function, it is called.
             x: As in `plot`.
             y: As in `plot`.
             color: As in `plot`.

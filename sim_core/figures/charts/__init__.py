@@ -1,18 +1,9 @@
-"""The charts of experiments, and one way to turn them into files.
+"""Altair's charts: for `Results.plot`, the dashboard, the report's explorer, and `quorumlab plot` as a page.
 
-A chart passes through three forms, so that each output pays only for the forms that it needs:
+A chart gets its numbers as a table from `figures/tables`, and `of_table` places its rows, with `encodings`,
+`layers` and `view_parts`. `assembly` turns templates into charts, and `theme` has the colours. `views` gives
+the explorer its data, and `browser` its script.
 
-1. An Altair chart holds its data. Python users get this form (`sections`).
-2. A `theme.Drawing` is that chart as Vega-Lite's JSON. It is only text, so another process can draw it.
-3. A `theme.Picture` is the drawn SVG. Its files are SVG, PNG and PDF (`drawing`, `metadata`).
-
-A figure over factors or over time gets its numbers as a table from `figures/tables`, and `of_table` places
-its rows, with `encodings`, `layers` and `view_parts`. The files of a study's own figures come from
-`figures/plotting` instead. For an experiment that describes no figures, these modules
-choose them: `views` and `factors` (a metric over factors), `outcomes` (a sweep's first figure) and `agents`.
-`answers/charts` has the charts that show verdicts, and decides which charts an experiment has. `assembly`
-turns templates into charts, `theme` has the colours, and `source_data` writes a chart's numbers as CSV.
-
-For example, a sweep of `rate` whose only outcome is `wait` gets the chart `over_wait` first.
-`factors.named_chart` asks `Views` for it, and it ends as `plots/over_wait.png`.
+An experiment's files come from `figures/plotting`. Only a user's figure function that returns an Altair
+chart is rendered here (`theme`, `drawing`, `metadata`). `source_data` writes the numbers of a figure as CSV.
 """

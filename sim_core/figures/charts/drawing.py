@@ -8,11 +8,6 @@ PIXELS = 2
 """Scale of PNG files: 192 dots per inch."""
 
 
-def start_engine() -> None:
-    """Start the JavaScript engine, which takes 90 MB and most of a second, and load the fonts."""
-    as_png(as_svg('{"mark": "point", "title": "a"}', {}))
-
-
 def as_svg(spec: str, config: dict[str, Any]) -> str:
     """Return a chart, given as JSON, as an SVG element."""
     import vl_convert

@@ -25,7 +25,6 @@ from quorumlab.sim_core.figures.charts.view_parts import (
     ENTRY,
     JOINED,
     LEGEND,
-    MAX_LEVEL_LABELS,
     NO_COLOUR,
     ONE_SHAPE,
     Spec,
@@ -64,11 +63,6 @@ class Encodings:
     """The data and the encodings with which a table is drawn."""
 
     whole: FigureTable
-    room: int = MAX_LEVEL_LABELS
-    """The number of label characters that fit side by side below the chart."""
-    max_dots: int = MAX_DOTS
-    colours: Spec | None = None
-    """Replaces the usual encodings of the colour."""
 
     @cached_property
     def table(self) -> FigureTable:
@@ -209,7 +203,7 @@ class Encodings:
             data["trend_x"] = data["trend_x"].map(
                 dict(zip(factor.levels, texts_of(factor), strict=True))
             )
-        is_drawn = is_dot_drawn(len(arrangement.layout.labels), self.max_dots)
+        is_drawn = is_dot_drawn(len(arrangement.layout.labels), MAX_DOTS)
         data["is_drawn"] = is_drawn[self.table.rows["cell"]]
         data["is_trend"] = ~data.duplicated(
             [ENTRY, "trend_x", *(f"c{position}" for position in arrangement.panels)]
@@ -233,7 +227,6 @@ class Encodings:
                 position,
                 is_grid=arrangement.layout.is_grid,
                 axis=self.table.x_axis if position == arrangement.x else None,
-                room=self.room,
             )
             for position in arrangement.shown
         }
@@ -263,10 +256,10 @@ class Encodings:
     def _all_styles(self) -> Spec:
         """Return the styles. Multiple entries take the styles that no factor uses."""
         arrangement = self.table.arrangement
-        styles: Spec = self.colours or NO_COLOUR
-        if self.colours is None and len(arrangement.colors) == 1:
+        styles: Spec = NO_COLOUR
+        if len(arrangement.colors) == 1:
             styles = self.factors[arrangement.colors[0]]
-        elif self.colours is None and arrangement.color is not None:
+        elif arrangement.color is not None:
             styles = named_colours(
                 self._joined_colours, JOINED, as_plain(arrangement.color.heading)
             )

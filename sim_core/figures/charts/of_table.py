@@ -1,4 +1,4 @@
-"""Draw the table of a figure with Altair: for `Results.plot`, for pages, and for the default charts.
+"""Draw the table of a figure with Altair: for `Results.plot`, and for pages.
 
 The table comes from `figures/tables`. `encodings.py` turns its rows into the chart's data, and `layers.py`
 places them. `figures/plotting` draws the same tables with Matplotlib.
@@ -8,21 +8,28 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 import altair as alt
 
 from quorumlab.sim_core.figures.charts.assembly import as_chart, in_panels
 from quorumlab.sim_core.figures.charts.encodings import Encodings
 from quorumlab.sim_core.figures.charts.layers import layers_of
-from quorumlab.sim_core.figures.charts.sections import FigureChart
 from quorumlab.sim_core.figures.charts.view_parts import (
     Spec,
 )
+from quorumlab.sim_core.figures.tables.over_factors import MAX_DOTS
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.sim_core.text.math_titles import as_plain
+
+
+class FigureChart(NamedTuple):
+    """A chart with the tables that it shows."""
+
+    chart: alt.TopLevelMixin
+    tables: Sequence[FigureTable]
 
 
 def draw(figure: Figure, source: Source) -> FigureChart:
@@ -71,11 +78,11 @@ def _on_titled_scales(table: FigureTable) -> list[str]:
 class Placement(Encodings):
     """A table as an Altair chart."""
 
-    def chart(self, *below: Spec) -> alt.TopLevelMixin:
-        """Return the chart. `below` are further layers, under those of the table."""
-        return as_chart(self.specification(*below), self.data)
+    def chart(self) -> alt.TopLevelMixin:
+        """Return the chart."""
+        return as_chart(self.specification(), self.data)
 
-    def specification(self, *below: Spec) -> Spec:
+    def specification(self) -> Spec:
         """Return the chart without its data."""
         table = self.table
         subtitle = [*map(as_plain, table.notes), *_on_titled_scales(table)]
@@ -83,7 +90,7 @@ class Placement(Encodings):
         spec |= layers_of(self)
         layers = spec.pop("layer")
         n_cells = len(table.arrangement.layout.labels)
-        if table.kind == "scatter" and n_cells > self.max_dots:
-            subtitle.append(f"{self.max_dots:,} of the {n_cells:,} dots are drawn")
+        if table.kind == "scatter" and n_cells > MAX_DOTS:
+            subtitle.append(f"{MAX_DOTS:,} of the {n_cells:,} dots are drawn")
         panels = [self.factors[axis] for axis in table.arrangement.panels]
-        return in_panels(spec, [*below, *layers], panels)
+        return in_panels(spec, layers, panels)

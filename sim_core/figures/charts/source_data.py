@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pandas as pd
 
-from quorumlab.sim_core.figures.charts.sections import Chart, FigureChart
 from quorumlab.sim_core.text.escaping import csv_lines
 
-STYLES = ["colour", "fill", "shape", "minus"]
-"""Columns that only say how a mark looks."""
+if TYPE_CHECKING:  # it is slow to import
+    import altair as alt
 
 
-def csv_of(chart: Chart) -> str:
-    """Return the tables of a figure, or the data of another chart's layers, one below the other."""
-    if isinstance(chart, FigureChart):
-        return csv_of_frames([table.to_frame() for table in chart.tables])
+def csv_of(chart: alt.TopLevelMixin) -> str:
+    """Return the data of a chart's layers, one below the other."""
     frames = {id(frame): frame for frame in _frames(chart)}.values()
-    return csv_of_frames([], *(frame.drop(columns=STYLES, errors="ignore") for frame in frames))
+    return csv_of_frames([], *frames)
 
 
 def csv_of_frames(tables: Sequence[pd.DataFrame], *others: pd.DataFrame) -> str:

@@ -6,11 +6,9 @@ import json
 import math
 import re
 import zlib
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import cached_property
 from html import escape
-from pathlib import Path
 from typing import Any
 
 import altair as alt
@@ -23,7 +21,6 @@ from quorumlab.sim_core.figures.charts.metadata import (
     svg_with_title,
 )
 from quorumlab.sim_core.figures.colours import BLACK, BLUE, palette
-from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_json
 
 SHAPES = ("circle", "square", "triangle-up", "diamond", "cross", "triangle-down", "triangle-left", "triangle-right")  # fmt: skip
@@ -97,45 +94,10 @@ def _star(n_points: int) -> str:
     return f"M{'L'.join(coordinates)}Z"
 
 
-class Colours:
-    """Gives each point the same colour and line style in every chart."""
-
-    def __init__(self, labels: Iterable[str], *, are_alike: bool = False) -> None:
-        """`labels` are all points, in their order. With `are_alike`, they differ only as curves."""
-        self.are_alike = are_alike
-        self._places = {label: index for index, label in enumerate(dict.fromkeys(labels))}
-
-    @cached_property
-    def _palette(self) -> list[str]:
-        return palette(len(self._places))
-
-    def __getitem__(self, label: str) -> str:
-        return BLUE if self.are_alike else self._palette[self._places[label]]
-
-    def series(self, shorthand: str, labels: Sequence[str]) -> dict[str, Any]:
-        """Return encodings for curves of some of the points."""
-        return _styles(shorthand, labels, None, *self.styles(labels))
-
-    def styles(self, labels: Sequence[str]) -> tuple[list[str], list[list[int]]]:
-        """Return the colours and the line styles of some of the points as curves."""
-        indices = [self._places[label] for label in labels]
-        return [self._palette[index] for index in indices], [
-            DASHES[index % len(DASHES)] for index in indices
-        ]
-
-
 def series(shorthand: str, names: Sequence[str], title: str | None = None) -> dict[str, Any]:
     """Return encodings that give each name its colour and line style, with one legend."""
-    return _styles(shorthand, names, title, palette(len(names)), cycled_dashes(len(names)))
-
-
-def _styles(
-    shorthand: str,
-    names: Sequence[str],
-    title: str | None,
-    colours: Sequence[str],
-    lines: Sequence[list[int]],
-) -> dict[str, Any]:
+    colours = palette(len(names))
+    lines = cycled_dashes(len(names))
     columns = max(1, 60 // (max(map(len, names)) + 5))
     legend = alt.Legend(title=title, columns=columns) if len(names) > 1 else None
     return {
@@ -151,18 +113,7 @@ class Picture:
     name: str
     """File name without a suffix."""
     svg: str
-    """An element that `dark_style` adapts to dark pages. For a study's figure, it is an image."""
-    caption: str = ""
-
-    def contents(self, origin: str = "") -> dict[str, str | bytes]:
-        """Return the chart's files by name: SVG, for light and dark pages, PNG and PDF.
-
-        `origin` goes into their metadata.
-        """
-        title = f"{self.name}: {origin}" if origin else self.name
-        return {
-            self.name + suffix: self.content(suffix, title) for suffix in (".svg", ".png", ".pdf")
-        }
+    """An element that `dark_style` adapts to dark pages."""
 
     def content(self, suffix: str, title: str = "") -> str | bytes:
         """Return the content of an SVG, PNG or PDF file. `title` goes into its metadata."""
@@ -173,17 +124,10 @@ class Picture:
             return pdf_with_title(as_pdf(self.svg), title)
         return svg_with_title(self.svg.replace(">", f"><style>{dark_style()}</style>", 1), title)
 
-    def save(self, folder: Path, origin: str = "") -> list[Path]:
-        """Write the files of `contents`, and return them."""
-        contents = {folder / name: content for name, content in self.contents(origin).items()}
-        for file, content in contents.items():
-            write_whole(file, content)
-        return list(contents)
-
 
 @dataclass(frozen=True)
 class Drawing:
-    """A chart that is yet to be drawn. It holds only text, so another process can draw it."""
+    """A chart that is yet to be drawn. A page can draw it too."""
 
     name: str
     specification: str
@@ -210,8 +154,7 @@ def drawing_of(name: str, chart: alt.TopLevelMixin) -> Drawing:
     description = f"{title['text']}: {', '.join(title.get('subtitle', []))}"
     text = json.dumps(spec, ensure_ascii=False).encode(errors="replace").decode()
     text = re.sub(CONTROL, lambda match: match[1] or "\ufffd", text)
-    kind = "chart wide" if isinstance(chart, alt.FacetChart | alt.ConcatChart) else "chart"
-    return Drawing(name, text, f'class="{kind}" role="img" aria-label="{escape(description)}"')
+    return Drawing(name, text, f'class="chart" role="img" aria-label="{escape(description)}"')
 
 
 def _with_own_ids(svg: str) -> str:

@@ -283,9 +283,7 @@ def _colours(factor: Factor, k: int) -> Spec:
     return encodings
 
 
-def factor_parts(
-    factor: Factor, k: int, *, is_grid: bool, axis: Axis | None = None, room: int = MAX_LEVEL_LABELS
-) -> Spec:
+def factor_parts(factor: Factor, k: int, *, is_grid: bool, axis: Axis | None = None) -> Spec:
     """Return the encodings of a factor in each role that it can have.
 
     Args:
@@ -293,12 +291,11 @@ def factor_parts(
         k: The factor's index, which is part of its field names.
         is_grid: Whether the points form a grid. If so, the ticks lie at the factor's levels.
         axis: Replaces the factor's usual axis.
-        room: The number of label characters that fit side by side. Longer labels are slanted.
     """
     texts = texts_of(factor)
     stride = math.ceil(len(texts) / MAX_TICKS) if factor.is_number else 1
     are_words = not factor.is_number or bool(factor.titles_of_values)
-    is_long = are_words and sum(map(len, texts)) > room
+    is_long = are_words and sum(map(len, texts)) > MAX_LEVEL_LABELS
     labels = {
         "ticks": False,
         "domain": False,

@@ -2,8 +2,8 @@
 
 All arithmetic of a figure happens here. The code that draws it (`plotting/` and `charts/`) only places the rows,
 so a picture cannot differ from its CSV file, and nothing here depends on a plotting library. The
-same tables serve a study's `figures`, `quorumlab plot`, `Results.plot`, the default charts over
-factors and over time, and the dashboard.
+same tables serve a study's `figures`, `quorumlab plot`, `Results.plot`, the default figures,
+and the dashboard.
 
 Terms
 -----

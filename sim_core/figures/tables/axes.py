@@ -16,7 +16,7 @@ from numpy.typing import ArrayLike
 
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
+from quorumlab.sim_core.settings.metrics.meanings import Metric
 from quorumlab.sim_core.text.escaping import printable
 
 MAX_DRAWN = 1e150
@@ -78,13 +78,6 @@ def metric_label(metric: str, meaning: Metric) -> Metric:
     name = in_words(metric)
     axis = f"{name} ({meaning.unit})" if meaning.unit else name
     return meaning._replace(title=meaning.title or name, axis=meaning.axis or axis)
-
-
-def full_title(metric: str, meanings: Meanings) -> str:
-    """Return a title that needs no axis beside it, such as `stock: mean of the last 100 steps`."""
-    label = metric_label(metric, meanings.of(metric))
-    outcome = meanings.outcome(metric)
-    return f"{label.title}: {label.axis}" if outcome and outcome.detail else label.axis
 
 
 def number_axis(name: str, values: Values, *, is_log: bool, is_share: bool = False) -> Axis:

@@ -19,7 +19,6 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.tables.arrangement import Arrangement
 from quorumlab.sim_core.figures.tables.axes import Axis, number_axis
 from quorumlab.sim_core.figures.tables.each_run import with_lines
 from quorumlab.sim_core.figures.tables.finite import on_infinity
@@ -109,25 +108,6 @@ def entries_over_time(
     return tuple(marked)
 
 
-def courses_of(
-    source: Source, arrangement: Arrangement, names: Sequence[str], begin: int = 0
-) -> dict[str, FigureTable]:
-    """Return a table for each series that has values at two or more steps.
-
-    Args:
-        source: The runs of the figure.
-        arrangement: The cells and the roles of their factors.
-        names: The names of the series.
-        begin: The first step to include.
-    """
-    subjects = [Subject(source, arrangement, (Entry(name, name),)) for name in names]
-    if not subjects:
-        return {}
-    combined = replace(subjects[0], entries=tuple(subject.entries[0] for subject in subjects))
-    tables = TimeCourses(combined, names, begin=begin).tables(subjects)
-    return {name: table for name, table in zip(names, tables, strict=True) if table is not None}
-
-
 class TimeCourses:
     """Reads the runs once for several tables, each of which shows some of the entries."""
 
@@ -137,7 +117,6 @@ class TimeCourses:
         series: Sequence[str],
         clock: str | None = None,
         *,
-        begin: int = 0,
         kind: str | None = None,
     ) -> None:
         """Find the steps, or the times of the clock.
@@ -146,14 +125,12 @@ class TimeCourses:
             subject: The contents of the figure, with the entries of all tables.
             series: The names of all series of the runs.
             clock: The series that holds the time, or None for steps.
-            begin: The first step to include.
             kind: The kind of the figure.
         """
         source = subject.source
         assert source.steps_of is not None
         self._subject = subject
         self._clock = clock
-        self._begin = begin
         self._is_stacked = kind == "shares"
         self._has_runs = kind == "runs"
         is_plain = kind in (None, "line") and not (subject.controls or subject.estimate.is_asked)
@@ -195,11 +172,8 @@ class TimeCourses:
         subject = self._subject
         courses = {}
         for table_subject in subjects:
-            for entry, full_grid in zip(
-                table_subject.entries, self._grids(table_subject), strict=True
-            ):
+            for entry, grid in zip(table_subject.entries, self._grids(table_subject), strict=True):
                 name = entry.name
-                grid = full_grid[full_grid >= self._begin] if self._begin else full_grid
                 if len(grid) > 1:
                     courses[name] = self._course(name, grid)
         theories = {entry.name for entry in subject.entries if entry.is_theory}

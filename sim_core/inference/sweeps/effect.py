@@ -41,7 +41,6 @@ PRECEDENCE = 1.5
 """A factor is listed before a factor that was swept earlier if it is this many times as strong."""
 SUMMARIES = (".mean", ".min", ".max", ".std", ".count")
 """Entries that describe one thing in different ways, and are not meant to be compared."""
-OUTCOMES = "outcomes"
 
 
 class Mean(NamedTuple):
@@ -310,27 +309,6 @@ class Sweep:
             if plain_name(name) in (factor.name, factor.short_name)
         ]
         return list(dict.fromkeys([*drawn, *self.axes(response)]))
-
-    def figure_of(self, response: Response) -> str:
-        """Return the name of the chart that shows one outcome best."""
-        factors = self.layout.factors
-        is_map = any(len(factors[axis].levels) > MAX_CURVES for axis in self.axes(response)[1:2])
-        is_map = is_map and (len(factors) == 2 or self.layout.is_complete)
-        kind = "factors" if self.needs_a_panel_for_each_factor else "map" if is_map else "over"
-        return f"{kind}_{response.metric}"
-
-    @property
-    def figure(self) -> str:
-        """The name of the first figure."""
-        has_several = not self.needs_a_panel_for_each_factor and len(self.shown) > 1
-        return OUTCOMES if has_several else self.figure_of(self.lead)
-
-    @property
-    def needs_a_panel_for_each_factor(self) -> bool:
-        """Whether the curves over one factor would leave out the lines of another."""
-        return not (
-            self.layout.is_grid and self.layout.has_all_lines(self.axes(*self.responses)[0])
-        )
 
 
 def _is_rescaled(panel: Sequence[Response], earlier: Sequence[Sequence[Response]]) -> bool:

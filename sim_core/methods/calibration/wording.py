@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.answers.findings import Findings, NextStep
 from quorumlab.sim_core.answers.names import Names
+from quorumlab.sim_core.answers.pictures.forms import DefaultFigure
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
-from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.methods.calibration.findings import (
     Calibration,
     Estimate,
@@ -21,12 +21,14 @@ from quorumlab.sim_core.methods.calibration.findings import (
     spread_in_words,
 )
 from quorumlab.sim_core.methods.wording import as_limitation
-from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import Cited, Sentence, factors_in_words, span_of
 from quorumlab.sim_core.text.escaping import csv_lines, mlflow_keys
 from quorumlab.sim_core.text.formatting import plain
 from quorumlab.sim_core.text.messages import joined
+
+if TYPE_CHECKING:  # it is slow to import
+    from quorumlab.sim_core.figures.tables.source import Source
 
 CALIBRATION = "calibration.json"
 POSTERIOR = "posterior.csv"
@@ -37,10 +39,10 @@ MAX_IN_HEADLINE = 4
 def findings_of_fit(fit: Calibration, name: str, config: ExperimentConfig) -> Findings:
     """Return the findings of a finished calibration."""
 
-    def charts(_: StepsOf) -> Iterator[Section]:
-        from quorumlab.sim_core.methods.calibration.charts import calibration_sections  # slow
+    def figures(source: Source) -> Iterator[DefaultFigure]:
+        from quorumlab.sim_core.methods.calibration.pictures import calibration_pictures  # slow
 
-        return calibration_sections(fit)
+        return calibration_pictures(fit, source)
 
     keys = mlflow_keys([short(each.key) for each in fit.estimates], BOUNDS)
     answer = Answer(fit.heading, tuple(map(Statement, fit.statements)), (fit.method,))
@@ -49,7 +51,7 @@ def findings_of_fit(fit: Calibration, name: str, config: ExperimentConfig) -> Fi
         answer,
         warnings=fit.warnings,
         tables=lambda names: list(_tables(fit, names)),
-        charts=charts,
+        figures=figures,
         methods=list(_methods(fit, config)),
         documents={
             POSTERIOR: "".join(csv_lines(fit.posterior)),
@@ -64,7 +66,7 @@ def findings_of_fit(fit: Calibration, name: str, config: ExperimentConfig) -> Fi
             *answer.statements[n_fitted:],
         ),
         footnotes=[f"{fit.source}: {fit.reading}."],
-        main_files={"posterior": POSTERIOR, "plot": "plots/fit.png"},
+        main_files={"posterior": POSTERIOR},
         next_steps=[NextStep(f"next: run your scenarios with uncertainty.table={name}")],
     )
 

@@ -89,7 +89,7 @@ class SearchQuestions(Questions):
         if question.baseline or not is_own:
             return found
         own = self.method.conclude(so_far)
-        return replace(found, answer=own.answer, short_answer=own.short_answer, charts=own.charts)
+        return replace(found, answer=own.answer, short_answer=own.short_answer, figures=own.figures)
 
 
 class SearchNarrator(Narrator):

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import findings_of_points
+from quorumlab.sim_core.answers.pictures.forms import DefaultFigure
 from quorumlab.sim_core.answers.statements import Answer
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.search.points import Search
@@ -28,11 +28,13 @@ from quorumlab.sim_core.methods.search.wording import (
     on_search,
     search_answer,
 )
-from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.names import COST
+
+if TYPE_CHECKING:  # it is slow to import
+    from quorumlab.sim_core.figures.tables.source import Source
 
 MAY_CHANGE = {"trials", "batch", "confirm", "choices"}
 """Keys of `optimise` that are not part of a generated name."""
@@ -105,11 +107,10 @@ class SearchMethod(Method):
             )
         found = optimisation_of(config, trials, records)
 
-        def charts(steps_of: StepsOf) -> Iterator[Section]:
-            from quorumlab.sim_core.methods.search.charts import optimisation  # slow
+        def figures(source: Source) -> Iterator[DefaultFigure]:
+            from quorumlab.sim_core.methods.search.pictures import optimisation  # slow
 
-            yield "Optimisation", {"optimisation": optimisation(found)}
-            yield from points.charts(steps_of)
+            yield optimisation(found, source)
 
         answer = search_answer(found, so_far)
         first, *violations = answer.statements  # those of the winner come last
@@ -117,11 +118,10 @@ class SearchMethod(Method):
             answer,
             short_answer=(first, *violations[-1:]),
             tables=lambda names: [best_trials(found, names), *points.tables(names)],
-            charts=charts,
+            figures=figures,
             methods=list(on_search(found, so_far, config)),
             documents={OPTIMISATION: document(found, so_far.name)},
             analyses={"optimisation": found},
-            main_files={"plot": "plots/optimisation.png"},
             views=points.views,
         )
 

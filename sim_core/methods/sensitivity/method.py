@@ -5,21 +5,24 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.findings import Findings, NextStep
 from quorumlab.sim_core.answers.of_inputs import SENSITIVITY
+from quorumlab.sim_core.answers.pictures.forms import DefaultFigure
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.methods.base import Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.doubts import Doubt
+
+if TYPE_CHECKING:  # it is slow to import
+    from quorumlab.sim_core.figures.tables.source import Source
 
 
 class SensitivityMethod(SweepMethod):
@@ -49,11 +52,11 @@ class SensitivityMethod(SweepMethod):
         except UserError as error:  # its results stay readable
             return replace(sweep, warnings=[Doubt("no-indices", str(error), (so_far.name,))])
 
-        def charts(steps_of: StepsOf) -> Iterator[Section]:
-            from quorumlab.sim_core.methods.sensitivity.charts import sensitivity_sections  # slow
+        def figures(source: Source) -> Iterator[DefaultFigure]:
+            from quorumlab.sim_core.methods.sensitivity.pictures import sensitivity_picture  # slow
 
-            yield from sensitivity_sections(found, so_far.results.meanings)
-            yield from sweep.charts(steps_of)
+            if found.metrics:
+                yield sensitivity_picture(found, source)
 
         tables = partial(wording.sensitivity_tables, found)
         return replace(
@@ -61,7 +64,7 @@ class SensitivityMethod(SweepMethod):
             answer=wording.sensitivity_answer(found),
             tables=tables,
             short_tables=lambda names: tables(names)[: wording.MAX_METRICS],
-            charts=charts,
+            figures=figures,
             methods=[*sweep.methods, wording.on_sensitivity(found)],
             documents={**sweep.documents, SENSITIVITY: found.to_json()},
             analyses={"sensitivity": found},

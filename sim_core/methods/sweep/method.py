@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.comparisons.tables import percentile_tables
 from quorumlab.sim_core.answers.documents import document_of
-from quorumlab.sim_core.answers.findings import Charts, Findings, NextStep
+from quorumlab.sim_core.answers.findings import Findings, NextStep
 from quorumlab.sim_core.answers.of_points import compared, findings_of_points, of_slice
 from quorumlab.sim_core.answers.point_tables import main_means
 from quorumlab.sim_core.answers.statements import Answer, Statement
-from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
@@ -24,8 +22,6 @@ from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.results.series.steps import StepsOf
-from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.settings.metrics.meanings import directed
@@ -83,15 +79,9 @@ class SweepMethod(Method):
             how = on_comparison(report, has_fixed_size=config.experiment.until is None)
             documents = {COMPARISON: {"experiments": [so_far.name], **document_of(report)}}
             found = replace(found, methods=[*found.methods, *how], documents=documents)
-        if self._is_sampled and not (report and report.verdicts.comparisons):
-            found = replace(
-                found, charts=partial(_over_factors, found, self._first_metrics(results))
-            )
         finished = [record for record in so_far.records if record.state == State.FINISHED]
         if not finished:
             return replace(found, answer=NO_RESULT, next_steps=())
-        if not self._is_sampled and any("agents" in descriptions(run.details) for run in finished):
-            found = replace(found, charts=partial(_with_agents, found.charts, so_far))
         if report is None and config.output.tables:
             return replace(found, answer=self._description(results))
         return found
@@ -178,19 +168,3 @@ class SweepMethod(Method):
             return
         if report or (len(so_far.labels) > 1 and not self._is_sampled):
             yield NextStep("next:", ("compare", so_far.name))
-
-
-def _over_factors(found: Findings, metrics: Sequence[str], _: StepsOf) -> Iterator[Section]:
-    """Yield the charts of a sampled design, whose points are known by their values alone."""
-    from quorumlab.sim_core.figures.charts.factors import factor_charts  # slow
-
-    if found.views is not None:
-        sweep = found.comparison.sweep if found.comparison else None
-        yield "Factors", factor_charts(found.views(), metrics, sweep)
-
-
-def _with_agents(charts: Charts, so_far: History, steps_of: StepsOf) -> Iterator[Section]:
-    from quorumlab.sim_core.figures.charts.agents import agent_charts  # slow
-
-    yield from charts(steps_of)
-    yield "Agents", agent_charts(so_far.ledger.workspace, so_far.records)

@@ -22,9 +22,9 @@ from typing import NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.project import Project
-from quorumlab.sim_core.model_interface.registry import load_model
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.settings import ExperimentConfig
-from quorumlab.sim_core.settings.figures import SETTINGS_FILE
+from quorumlab.sim_core.settings.figures import SETTINGS_FILE, Figure
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.sim_core.text.messages import listed, similar_names
@@ -57,6 +57,8 @@ class Drawn(NamedTuple):
     """The files of the project that its function has read or imported."""
     libraries: Sequence[str] = ()
     """The slow libraries that its function has imported."""
+    description: Figure | None = None
+    """The fields that quorumlab has chosen, for a default figure that has any."""
 
 
 def project_of(config: ExperimentConfig, workspace: Path) -> Path:
@@ -67,7 +69,7 @@ def project_of(config: ExperimentConfig, workspace: Path) -> Path:
     functions, the current folder and the one around the workspace are tried.
     """
     files = [function.rpartition(":")[0] for function in config.figure_functions.values()]
-    own = Project.of(load_model(config.model)).working_folder(config, workspace.absolute())
+    own = Project.of(stored_model(config.model)).working_folder(config, workspace.absolute())
     for folder in filter(None, (own, project_folder(), workspace.absolute().parent)):
         if folder.is_dir() and all((folder / file).is_file() for file in files):
             return folder
@@ -82,7 +84,7 @@ def expect_functions(config: ExperimentConfig) -> None:
         UserError: The figures cannot be drawn, because the `matplotlibrc` cannot be decoded.
     """
     project = project_of(config, config.workspace)
-    if config.named_figures and Path(SETTINGS_FILE).is_file():
+    if (config.named_figures or config.output.plots) and Path(SETTINGS_FILE).is_file():
         start_matplotlib()
     for figure, function in config.figure_functions.items():
         file, _, name = function.rpartition(":")

@@ -1,11 +1,11 @@
-"""Draw the figures that a study names, and write their files.
+"""Draw the figures that a study names, or else the default ones of its findings, and write their files.
 
 The driver draws the descriptions, while a child process calls the functions (`figure_functions.py`). Both
 use Matplotlib. A figure that fails becomes a warning, and the other figures are still written.
 
 The file `figures.json` has the caption of each figure that has been drawn, and the files of the project
-that the functions have read. Prefect's artifact takes the captions from there, and `--watch` and archives
-the files.
+that the functions have read. The terminal, Prefect and MLflow find the figures there, and `--watch` and
+archives the files. It also says whether the figures are default ones, which go when others replace them.
 """
 
 from __future__ import annotations
@@ -13,15 +13,17 @@ from __future__ import annotations
 import base64
 import json
 import struct
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from html import escape
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
+from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_study import figures_of
+from quorumlab.sim_core.answers.pictures.forms import DefaultFigure, Described
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.settings import ExperimentConfig
-from quorumlab.sim_core.settings.figures import SETTINGS_FILE
+from quorumlab.sim_core.settings.figures import SETTINGS_FILE, Figure
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.math_titles import as_plain
@@ -29,7 +31,8 @@ from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS, Drawn, Request, project_of
 
 if TYPE_CHECKING:  # they are slow to import
-    from quorumlab.sim_core.figures.charts.theme import Picture
+    from matplotlib.figure import Figure as MatplotlibFigure
+
     from quorumlab.sim_core.figures.tables.source import Source
     from quorumlab.sim_core.figures.tables.table import FigureTable
 
@@ -40,20 +43,30 @@ PIXELS_PER_INCH = 140
 """The size of a figure in the report. At 96, the text of a journal's column would be too small to read."""
 
 
+class Picture(NamedTuple):
+    """A figure for a page."""
+
+    name: str
+    image: str
+    """An element of HTML."""
+    caption: str
+    description: Figure | None = None
+    """See `Drawn.description`."""
+
+
 class StudyFigures(NamedTuple):
     """The figures of a study, once they have been drawn."""
 
     drawn: Mapping[str, Drawn]
     """By the name of their files, in the study's order."""
     warnings: list[str]
+    are_default: bool = False
 
     @property
     def pictures(self) -> list[Picture]:
         """The pictures for a page, with their captions."""
-        from quorumlab.sim_core.figures.charts.theme import Picture
-
         return [
-            Picture(name, as_image(each, name), each.caption)
+            Picture(name, as_image(each, name), each.caption, each.description)
             for name, each in self.drawn.items()
             if each.contents
         ]
@@ -63,6 +76,11 @@ class StudyFigures(NamedTuple):
         """The names of the files that could not be made. Earlier ones must not pass for the present figure."""
         failed = (name for name, each in self.drawn.items() if not each.contents)
         return [name + suffix for name in failed for suffix in SUFFIXES]
+
+    def files_it_replaces(self, folder: Path) -> list[str]:
+        """Return the names of the files of an experiment's earlier default figures that these lack."""
+        earlier = captions_in(folder) if _record_in(folder).get("are_default") else {}
+        return [name + suffix for name in earlier if name not in self.drawn for suffix in SUFFIXES]
 
     def write(self, folder: Path) -> list[Path]:
         """Write the files of all figures, and return their paths."""
@@ -82,6 +100,7 @@ class StudyFigures(NamedTuple):
                 n: as_plain(each.caption) for n, each in self.drawn.items() if each.contents
             },
             "inputs": sorted({file for each in self.drawn.values() for file in each.inputs}),
+            "are_default": self.are_default,
         }
         write_whole(folder / RECORD, json.dumps(record, indent=1) + "\n")
         return folder / RECORD
@@ -92,16 +111,22 @@ def captions_in(folder: Path) -> dict[str, str]:
     return dict(_record_in(folder).get("captions", {}))
 
 
+def pictures_in(folder: Path) -> list[Path]:
+    """Return the PNG files of an experiment's figures. The first one shows the answer."""
+    files = (folder / "plots" / f"{Path(name).name}.png" for name in captions_in(folder))
+    return [file for file in files if file.is_file()]
+
+
 def inputs_of(config: ExperimentConfig, folder: Path | None = None) -> list[str]:
     """Return the project's files that a study's figures depend on, as far as its `folder` shows them."""
     if not config.named_figures:
-        return []
+        return [SETTINGS_FILE] if config.output.plots else []
     named = (function.rpartition(":")[0] for function in config.figure_functions.values())
     read = _record_in(folder).get("inputs", ()) if folder and config.figure_functions else ()
     return list(dict.fromkeys([SETTINGS_FILE, *named, *read]))
 
 
-def _record_in(folder: Path) -> dict[str, dict[str, str]]:
+def _record_in(folder: Path) -> dict[str, Any]:
     try:
         return dict(json.loads((folder / RECORD).read_bytes()))
     except FileNotFoundError, ValueError, TypeError:  # no figure has been drawn, or it is edited
@@ -111,7 +136,7 @@ def _record_in(folder: Path) -> dict[str, dict[str, str]]:
 def draw_figures(
     config: ExperimentConfig, source: Source, experiment: str, workspace: Path, origin: str
 ) -> StudyFigures:
-    """Draw all figures of a study.
+    """Draw all figures that a study names.
 
     Args:
         config: The configuration, which names the figures.
@@ -159,6 +184,40 @@ def draw_descriptions(
             yield name, Drawn(warnings=[str(error)])
 
 
+def draw_defaults(
+    found: Findings, source: Source, project: Path, origin: str, suffixes: Sequence[str] = SUFFIXES
+) -> StudyFigures:
+    """Draw the figures of a study that names none. `origin` goes into the metadata of the files."""
+    drawn = {}
+    warnings = []
+    for figure in found.figures(source) if source.finished else ():
+        try:
+            each = draw_default(figure, project, f"{figure.name}: {origin}", suffixes)
+        except UserError as error:
+            each = Drawn(warnings=[str(error)])
+        drawn[figure.name] = each
+        warnings += [f"figure {figure.name}: {warning}" for warning in each.warnings]
+    return StudyFigures({for_file(n, drawn): each for n, each in drawn.items()}, warnings, True)
+
+
+def draw_default(
+    figure: DefaultFigure, project: Path, title: str, suffixes: Sequence[str] = SUFFIXES
+) -> Drawn:
+    """Return some files of a default figure. `title` goes into their metadata.
+
+    Raises:
+        UserError: The project's `matplotlibrc` cannot be read or used.
+    """
+    if isinstance(figure, Described):
+        drawn = draw_tables(figure.tables, project, title, suffixes)
+        return drawn._replace(description=figure.figure)
+    from quorumlab.sim_core.figures.charts.source_data import csv_of_frames  # slow
+
+    drawn = _pictured(figure.draw, project, title, suffixes)
+    numbers = {".csv": csv_of_frames([], figure.numbers)} if ".csv" in suffixes else {}
+    return drawn._replace(contents={**drawn.contents, **numbers}, caption=figure.caption)
+
+
 def draw_tables(
     tables: Sequence[FigureTable], project: Path, title: str, suffixes: Sequence[str] = SUFFIXES
 ) -> Drawn:
@@ -170,17 +229,30 @@ def draw_tables(
     start_matplotlib()
     from quorumlab.sim_core.figures.charts.source_data import csv_of_frames  # these are slow
     from quorumlab.sim_core.figures.plotting.assembly import figure_of
-    from quorumlab.sim_core.figures.plotting.files import contents_of, noting_warnings
-    from quorumlab.sim_core.figures.plotting.style import paper_style
     from quorumlab.sim_core.figures.tables.captions import caption_of
+
+    drawn = _pictured(lambda: figure_of(tables, project), project, title, suffixes)
+    contents = dict(drawn.contents)
+    if ".csv" in suffixes:
+        contents[".csv"] = csv_of_frames([table.to_frame() for table in tables])
+    return drawn._replace(contents=contents, caption=caption_of(tables))
+
+
+def _pictured(
+    draw: Callable[[], MatplotlibFigure], project: Path, title: str, suffixes: Sequence[str]
+) -> Drawn:
+    """Return the pictures of a figure in the project's style, with Matplotlib's warnings."""
+    pictures = [suffix for suffix in suffixes if suffix != ".csv"]
+    if not pictures:
+        return Drawn()
+    start_matplotlib()
+    from quorumlab.sim_core.figures.plotting.files import contents_of, noting_warnings  # slow
+    from quorumlab.sim_core.figures.plotting.style import paper_style
 
     notes: list[str] = []
     with noting_warnings(notes), paper_style(project):
-        pictures = [suffix for suffix in suffixes if suffix != ".csv"]
         try:
-            contents: dict[str, str | bytes] = {
-                **contents_of(figure_of(tables, project), title, pictures)
-            }
+            contents = contents_of(draw(), title, pictures)
         except (RuntimeError, ValueError) as error:
             if not (project / SETTINGS_FILE).is_file():
                 raise
@@ -188,9 +260,7 @@ def draw_tables(
             raise UserError(
                 f"Matplotlib cannot draw it with the file {SETTINGS_FILE}: {error}"
             ) from error
-    if ".csv" in suffixes:
-        contents[".csv"] = csv_of_frames([table.to_frame() for table in tables])
-    return Drawn(contents, caption_of(tables), notes)
+    return Drawn(contents, warnings=notes)
 
 
 def as_image(drawn: Drawn, name: str) -> str:

@@ -196,7 +196,6 @@
     before?.finalize();
     const result = await embedChart(figure, spec, page.config);
     figure.setAttribute("aria-label", `${spec.title.text}: ${spec.title.subtitle}`);
-    if (page.is_grid) document.getElementById("lead")?.remove();
     return result;
   }
 

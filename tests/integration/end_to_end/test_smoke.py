@@ -36,8 +36,8 @@ CORE = {
         validation
     """,
     "sim_core": """
-        answers answers.charts answers.comparisons answers.sweeps figures figures.charts
-        figures.tables inference inference.descriptive inference.significance inference.sweeps
+        answers answers.comparisons answers.pictures answers.sweeps figures figures.charts
+        figures.plotting figures.tables inference inference.descriptive inference.significance inference.sweeps
         inference.uncertainty ledger ledger.checks ledger.database ledger.database.migrations
         ledger.earlier ledger.stored_runs ledger.upkeep methods methods.sweep model_interface
         model_process model_process.kinds model_process.reading model_process.startup

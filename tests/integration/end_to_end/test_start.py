@@ -61,7 +61,7 @@ from quorumlab.sim_core.runs.planning import plan
 keyed = plan.experiment_key
 plan.experiment_key = lambda *given: note("plan") or keyed(*given)
 import atexit
-SLOW = ("great_expectations", "mlflow", "vl_convert")
+SLOW = ("great_expectations", "mlflow")
 atexit.register(lambda: note("imports", *(name for name in SLOW if name in sys.modules)))
 """
 SWEEP = ("run", "-m", "--model", "model.py:walk", "parameters.drift=0,1", "executor.num_cpus=3")
@@ -106,7 +106,7 @@ def published(program):
 @pytest.mark.nightly
 def test_results_and_files_are_the_same_without_forks(forked, tmp_path):
     program, noted, n_imports = sweep(tmp_path, may_fork=False)
-    assert noted == ["plan", "imports great_expectations mlflow vl_convert"]
+    assert noted == ["plan", "imports great_expectations mlflow"]
     assert n_imports > 2
     folders = [next(each.workspace.glob("experiments/*")) for each in (program, forked[0])]
     names = [

@@ -90,5 +90,5 @@ def test_verdict_on_a_grid_starts_with_the_answer_and_fits_one_screen(tmp_path, 
     assert max(map(len, lines)) <= 80
     page = (tmp_path / "page.html").read_text()
     assert (
-        page.index("dips slightly near a 2") < page.index("2,3 has the lowest") < page.index("<svg")
+        page.index("dips slightly near a 2") < page.index("2,3 has the lowest") < page.index("<img")
     )

@@ -3,13 +3,10 @@
 import math
 
 import numpy as np
-import pyarrow as pa
 import pytest
 
 import quorumlab
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.charts.agents import _distributions
-from quorumlab.sim_core.figures.charts.theme import Colours
 from quorumlab.sim_core.settings.figures import Figure
 from tests.support.commands.projects import shared_project
 
@@ -144,12 +141,6 @@ def test_run_without_the_event_ranks_after_all_others():
     assert done.percentiles(50, 75, metrics=["day"])["value"].tolist() == [3, INF]
     for y, n_runs in {"last(burnt>5)": 2, "9 - day": 2, "day - first(burnt>3)": 3}.items():
         assert table_of(done, y=y, kind="ecdf")["runs"].max() == n_runs
-
-
-def test_agents_with_infinite_values_count_in_their_chart():
-    agents = {"a": pa.table({"days": [2, 3, 4, 40, INF, INF, INF, None]})}
-    (row,) = _distributions(agents, ["days"], Colours(["a"]), "").data.to_dict("records")
-    assert (row["low"], row["median"], math.isnan(row["high"])) == (3.5, 40, True)
 
 
 def test_caption_over_a_clock_says_that_stopped_runs_keep_their_value():

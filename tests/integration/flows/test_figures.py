@@ -1,7 +1,9 @@
 """A study's figures and the command `plot`, from a model to their files."""
 
+import re
 import subprocess
 import sys
+from html import unescape
 from pathlib import Path
 
 import pandas as pd
@@ -65,17 +67,30 @@ def test_changed_figure_simulates_nothing_and_a_wrong_result_costs_no_other_figu
     assert pictures("changed") == {"course", "more"}
 
 
-@pytest.mark.nightly
-def test_main_plots_are_the_first_figure_and_the_time_courses():
-    ran(
-        "-m",
-        *STUDY[:2],
-        "parameters.beta=1,3,5",
-        "output.plots=main",
-        "output.tables=true",
-        name="main",
-    )
-    assert pictures("main") == {"over_ill", "curve_ill"}
+def test_default_figures_are_descriptions_that_can_be_pasted_into_the_study():
+    sweep = "-m", *STUDY[:2], STUDY[3], "parameters.beta=1,3,5", "parameters.size=10,20"
+    settings = "output.plots=main", "output.tables=true", "outcomes.peak=max(ill)"
+    said = ran(*sweep, *settings, name="main").said
+    folder = Path("workspace/experiments/main")
+    assert pictures("main") == {"outcomes", "over_time"}
+    assert "outcomes.png" in said
+    peaks = pd.read_csv(folder / "plots/outcomes.csv")
+    assert sorted(peaks["value"]) == sorted(3 * b * size for b in (1, 3, 5) for size in (10, 20))
+    (block,) = re.findall(r"(?s)<pre[^>]*><code>(.*?)</code>", (folder / "report.html").read_text())
+    assert unescape(block).splitlines() == [
+        "figures:",
+        "  outcomes: {x: beta, y: peak, color: size}",
+        "  over_time: {x: step, y: ill, color: beta, facet: size}",
+    ]
+    assert quorumlab.load("main").figure("outcomes", titles={"y": "Y"}).axes[0].get_ylabel() == "Y"
+    before = (folder / "plots/over_time.csv").read_text()
+
+    pasted = "\n".join(line for line in unescape(block).splitlines() if "outcomes" not in line)
+    Path("conf/study/pasted.yaml").write_text(f"# @package _global_\n{pasted}")
+    ran(*sweep, *settings, "+study=pasted", name="main")
+    assert pictures("main") == {"over_time"}
+    assert (folder / "plots/over_time.csv").read_text() == before
+    assert "<pre" not in (folder / "report.html").read_text()
 
 
 @pytest.mark.nightly

@@ -289,9 +289,12 @@ def test_answer_and_first_figure_are_about_the_steps_after_the_change():
     )
     assert "cash, averaged over the last 15 steps, falls with intervention.tax" in results.answer
     folder = Path("workspace/experiments/taxes")
-    assert "the intervention begins at step 70" in (folder / "plots/intervention.svg").read_text()
-    report = (folder / "report.html").read_text()
-    assert "the intervention begins at step 70" in report.split("<svg", 2)[1]
+    assert ">intervention<" in (folder / "plots/over_time.svg").read_text()
+    assert list(json.loads((folder / "figures.json").read_text())["captions"]) == [
+        "over_time",
+        "outcomes",
+    ]
+    assert [70, 70] in [list(line.get_xdata()) for line in results.figure().axes[0].lines]
 
 
 def test_variable_that_is_called_intervention_is_refused():

@@ -7,7 +7,6 @@ import zipfile
 from contextlib import closing
 from pathlib import Path
 
-import altair as alt
 import pandas as pd
 import pytest
 from prefect.client.orchestration import get_client
@@ -15,6 +14,8 @@ from streamlit.testing.v1 import AppTest
 
 import quorumlab
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.pictures.canvas import panels
+from quorumlab.sim_core.answers.pictures.forms import OwnPicture
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.methods import choice
@@ -42,14 +43,20 @@ class Bisection(Method):
     def conclude(self, so_far):
         (low, high), tried = self.bracket(so_far), self.values(so_far)
         table = pd.DataFrame({"x": list(tried), "y": list(tried.values())})
-        chart = alt.Chart(table, title="All values").mark_point().encode(x="x:Q", y="y:Q")
+
+        def draw():
+            figure, (axes,) = panels(1)
+            axes.plot(table["x"], table["y"], "o")
+            axes.set_title("All values")
+            return figure
+
         return Findings(
             Answer("Where is the root?", (Statement(f"y is 0 between {low} and {high}"),), ()),
             warnings=[Doubt("one-root", WARNING, ("y",), "Sweep x")],
             tables=lambda _: [
                 ReportTable("Bracket", [TableColumn("end", ["lower end"]), TableColumn("x", [low])])
             ],
-            charts=lambda _: [("Values", {"values": chart})],
+            figures=lambda _: [OwnPicture("values", "The tried values.", table, draw)],
             methods=["We halved the interval."],
             documents={"root.json": [low, high]},
             metrics={"root": (low + high) / 2},
@@ -129,7 +136,7 @@ def test_bisection_runs_resumes_and_appears_in_every_output(tmp_path, monkeypatc
         assert name in others or "lower end" in text, name
     assert "We halved the interval" in (done.folder / "paper/methods.tex").read_text()
     assert "All values" in Path(done.folder, "plots/values.svg").read_text()
-    assert done.plot().title == "All values"
+    assert done.figure().axes[0].get_title() == "All values"
 
     changed = call("run", *study, "simulation.steps=1", "comparison.cost={y: 2}")
     assert (changed.code, "it had other comparison.cost" in changed.err) == (2, True)

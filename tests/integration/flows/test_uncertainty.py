@@ -137,7 +137,14 @@ def test_influenza_study_needs_no_code():
         f"isolation is lower than with no action from day {days.min()} to day {days.max()}" in said
     )
     plots = {path.stem for path in (results.folder / "plots").glob("*.png")}
-    assert {"tradeoff", "curve_in_bed", "difference_in_bed", "inputs_cases"} <= plots
+    assert plots == {
+        "tradeoff",
+        "chance_by_price",
+        "outcomes",
+        "over_time",
+        "differences",
+        "inputs",
+    }
 
 
 def test_tornado_of_a_linear_model_and_a_table_crossed_with_a_sweep():

@@ -66,7 +66,7 @@ def test_inherited_settings_have_no_influence(program: Program, prefect_api: str
     assert done.returncode == 0, done.stderr
     assert done.stdout.isascii()
     assert program.summary()["state"] == "finished"
-    assert (program.workspace / "experiments" / "tiny" / "plots" / "intervals.png").is_file()
+    assert (program.workspace / "experiments" / "tiny" / "plots" / "outcomes.png").is_file()
     assert (program.workspace / "mlflow.db").is_file()
     program.environment["TMPDIR"] = str(program.folder)  # too long for Ray's sockets
     examined = program.run("doctor")

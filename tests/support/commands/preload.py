@@ -15,7 +15,7 @@ MODULES = (
     "quorumlab.flows.prefect_flow",
     "quorumlab.sim_core.user_models.model",
     "quorumlab.sim_core.built_in.adapter.model",
-    "quorumlab.sim_core.answers.charts.gallery",
+    "quorumlab.sim_core.answers.pictures.of_points",
     "alembic.command",
     "great_expectations",
     "mlflow.store.tracking.sqlalchemy_store",

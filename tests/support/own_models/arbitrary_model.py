@@ -114,7 +114,7 @@ def check_every_output(seed, folder):
     assert {file.parent for file in folder.rglob("*.png") if "mlartifacts" not in file.parts} == {
         results.folder / "plots"
     }
-    assert len(list(results.folder.glob("plots/effects*.png"))) >= 5
+    assert (results.folder / "plots/outcomes.png").is_file()
     summary = json.loads((results.folder / "summary.json").read_bytes(), parse_constant=pytest.fail)
     with mlflow_client(TrackingConfig(), folder / "workspace") as client:
         for point, runs in zip(summary["points"], points, strict=True):

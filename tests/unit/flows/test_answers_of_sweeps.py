@@ -14,8 +14,7 @@ from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.charts.of_table import draw
-from quorumlab.sim_core.figures.charts.sections import altair_of
+from quorumlab.sim_core.figures.charts.of_table import FigureChart, chart_of, draw
 from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.model_interface.capabilities import Sizing
@@ -23,6 +22,7 @@ from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.prefect.artifacts import inline_figure
 from tests.support.commands.inline import OutcomeListener, call, run_inline
 from tests.support.own_models.scripted_model import install
+from tests.support.statistics.figures import default_figures
 from tests.support.statistics.sweeps import chosen, grid, labels_of, report_of, runs_of
 
 QUICK = (
@@ -48,7 +48,12 @@ def screen(found):
 
 
 def texts_in(chart):
-    return re.findall(r"<t(?:ext|span)[^>]*>([^<]+)<", render_chart("c", altair_of(chart)).svg)
+    chart = chart.chart if isinstance(chart, FigureChart) else chart
+    return re.findall(r"<t(?:ext|span)[^>]*>([^<]+)<", render_chart("c", chart).svg)
+
+
+def first_chart(found):
+    return chart_of(default_figures(found, found.views().source.runs)["outcomes"].tables)
 
 
 def jump(x, replicate):
@@ -103,7 +108,7 @@ def test_prefect_gets_the_figure_of_the_answer(tmp_path, monkeypatch):
     install(monkeypatch, jump)
     outcome = run_inline(tmp_path, *STUDY, *GRID, "output.tables=true", "output.plots=true")
     sent = base64.b64decode(inline_figure(outcome).removeprefix("data:image/png;base64,"))
-    assert sent == (tmp_path / "experiments/e/plots/over_cases.png").read_bytes()
+    assert sent == (tmp_path / "experiments/e/plots/outcomes.png").read_bytes()
 
 
 @pytest.mark.parametrize(
@@ -139,7 +144,7 @@ def test_large_grid_keeps_its_spike_and_its_failure_on_the_screen():
     assert len(printed.splitlines()) <= 27
     assert "2 of 1,800 runs failed, at a 5, b 23" in printed.splitlines()[1]
     assert {"777", "failed"} <= {*printed.partition("columns)")[2].split()}
-    assert texts_in(found.views().best_chart("y")).count("×") == 1
+    assert texts_in(first_chart(found)).count("×") == 1
 
 
 def test_last_of_forty_metrics_is_found():
@@ -175,7 +180,7 @@ def test_five_factors_with_texts():
     found = findings_of(lambda k, a, b, c, d, rule: a + 10 * (rule == "$y") + k, points, 3)
     expected = "rises with a (7 to 9); differs with rule (from 3 at [red]x to 13 at $y); no effect of b, c and d"
     assert expected in " ".join(screen(found).split())
-    assert {"[red]x", "$y", "b 0", "c 1"} <= {*texts_in(found.views().best_chart("y"))}
+    assert {"[red]x", "$y", "b 0", "c 1"} <= {*texts_in(first_chart(found))}
 
 
 def test_terminal_and_status_show_provisional_means(tmp_path, monkeypatch):
@@ -225,20 +230,17 @@ def test_search_has_one_winner(tmp_path, monkeypatch):
 def first_figure(model, points):
     runs = chosen(runs_of(model, points, 3))
     found = findings_of_points(labels_of(runs), runs, report_of(runs))
-    _, charts = next(iter(found.charts(lambda _: ())))
-    return found, *next(iter(charts.items()))
+    return found, first_chart(found)
 
 
-def test_first_figure_has_six_panels_and_a_dictionary_shares_one():
+def test_first_figure_has_six_panels():
     def model(k, a):
         prices = {"price.low": a + k, "price.high": 2 * a + k, "price.sum": 900 * a + k}
         return {"used": a} | prices | {f"m{n}": a ** (n + 2) + k for n in range(6)}
 
-    found, name, chart = first_figure(model, grid(a=[1, 2, 3]))
-    titles = [text for text in texts_in(chart) if text.startswith("(")]
-    assert (name, found.main_files["plot"]) == ("outcomes", "plots/outcomes.png")
-    assert titles == ["(a) price", "(b) price.sum", "(c) m0", "(d) m1", "(e) m2", "(f) m3"]
-    assert {"low", "high"} <= {*texts_in(chart)}
+    found, chart = first_figure(model, grid(a=[1, 2, 3]))
+    names = [table.entries[0].name for table in chart.tables]
+    assert names == ["price.low", "price.high", "price.sum", "m0", "m1", "m2"]
     assert found.glance.heads[:4] == ["a", "price.low", "price.high", "price.sum"]
 
 

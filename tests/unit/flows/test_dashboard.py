@@ -211,7 +211,7 @@ def test_comparison_is_a_page_against_the_chosen_baseline(ledger: Ledger, finish
     assert (len(labels), labels[1]) == (5, f"{NAME}/many")
     page = compare(ledger, (NAME, "other"), labels[1])
     assert f"compared with {labels[1]}" in page
-    assert "<svg" in page
+    assert '<img class="chart"' in page
     means = sql(finished, MEAN_MESSAGES)
     assert len(means) == 4
     for (mean,) in means:

@@ -223,11 +223,16 @@ def test_outputs_agree_and_the_report_opens_with_the_answer(kind, monkeypatch, c
     opening = (done.folder / "report.html").read_text().partition("What was run")[0]
     for text in capsys.readouterr().out, opening, done._repr_html_():
         assert all(line in html.unescape(text) for line in lines)
-    assert done.plot().properties(title="mine").to_dict()["title"] == "mine"
-    if kind in ("sweep", "search"):
+    assert done.figure().axes
+    if own := {"morris": "sensitivity", "search": "optimisation"}.get(kind):
+        with pytest.raises(UserError, match=rf"with Matplotlib. Use figure\('{own}'\)"):
+            done.plot()
+    else:
+        assert done.plot().properties(title="mine").to_dict()["title"] == "mine"
+    if kind == "sweep":
         with alt.data_transformers.enable(max_rows=1):
             assert len((done.plot() | done.plot()).to_dict()["hconcat"]) == 2
-    with pytest.raises(UserError, match="no chart 'nothing'"):
+    with pytest.raises(UserError, match="no figure 'nothing'"):
         done.plot("nothing")
     if kind == "morris":  # y rises by 10 over the range
         assert done.sensitivity["mu_star"].item() == pytest.approx(10, abs=1)

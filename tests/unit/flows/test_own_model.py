@@ -39,7 +39,7 @@ def test_walks_are_run_validated_compared_and_drawn(tmp_path: Path) -> None:
     (difference,) = outcome.comparison.verdicts.comparisons
     assert (difference.metric, difference.verdict.name) == ("position", "BETTER")
     folder = tmp_path / "experiments" / "walks"
-    assert (folder / "plots" / "curve_position.png").is_file()
+    assert (folder / "plots" / "over_time.png").is_file()
     assert "position" in (folder / "report.html").read_text("utf-8")
     done = load("walks", workspace=tmp_path)
     ends = done.steps[done.steps["step"] == 29].set_index("run_id")["position"]

@@ -151,10 +151,19 @@ def ask_own_server() -> None:
 
 
 def draw() -> None:
-    """Draw a plot."""
-    import vl_convert
+    """Draw a plot, and bundle the script of the report's explorer."""
+    from quorumlab.sim_core.figures.charts.browser import vega_script
+    from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 
-    vl_convert.vegalite_to_svg({"mark": "point"})
+    start_matplotlib()
+    from matplotlib.figure import Figure
+
+    from quorumlab.sim_core.figures.plotting.files import contents_of
+
+    figure = Figure()
+    figure.add_subplot()
+    contents_of(figure, "")
+    vega_script()
 
 
 def ask_ray() -> None:

@@ -10,9 +10,9 @@ from itertools import count
 from pathlib import Path
 
 from quorumlab.sim_core.answers.of_study import figures_of, source_of, unused_titles, within
+from quorumlab.sim_core.answers.pictures.forms import Described, OwnPicture
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.charts.sections import Chart, altair_of
-from quorumlab.sim_core.figures.charts.source_data import csv_of, csv_of_frames
+from quorumlab.sim_core.figures.charts.source_data import csv_of_frames
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
@@ -32,14 +32,15 @@ from quorumlab.sim_core.tables.request import ROW, FigureColumns, Request
 from quorumlab.sim_core.tables.runs import results_of_table
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.tasks.read_table import read_tables
-from quorumlab.tasks.report.drawing.study_figures import draw_tables
+from quorumlab.tasks.report.drawing.figure_functions import Drawn
+from quorumlab.tasks.report.drawing.study_figures import draw_default, draw_tables
 from quorumlab.tasks.report.page import figure_page
 
 SUFFIXES = (".png", ".svg", ".pdf", ".html", ".csv")
 
 
-type Plotted = list[FigureTable] | Chart
-"""The tables of a description, or one of the default charts."""
+type Plotted = Sequence[FigureTable] | OwnPicture
+"""The tables of a description, or the picture of a method."""
 
 
 def parse_titles(words: Sequence[str]) -> dict[str, str]:
@@ -85,7 +86,7 @@ def chart_of_experiment(
         name: The name of the experiment. If None, the latest experiment is used.
         workspace: The workspace folder.
         figure: What to draw. If no field is set, return the first figure that the study describes,
-            or else the chart of the experiment's answer.
+            or else the first default figure.
 
     Raises:
         UserError: There is no such experiment, or the figure cannot be drawn.
@@ -98,18 +99,16 @@ def chart_of_experiment(
         experiment = find_experiment(ledger, name)
         config = readable_config(experiment)
         findings, results = stored_findings(ledger, experiment)
-        steps_of = partial(steps_in_parts, ledger)
+        source = source_of(findings, results, ledger, config, partial(steps_in_parts, ledger))
         if figure == Figure() and figures_of(config):
             figure = next(iter(figures_of(config).values()))
-        elif figure == Figure():
-            for _, charts in findings.charts(steps_of):
-                for chart in charts.values():
-                    return chart, []
+        elif figure == Figure() and source.finished:
+            for first in findings.figures(source):
+                return first.tables if isinstance(first, Described) else first, []
         if not findings.is_sample:
             raise UserError(
-                f"{name} has no factors to draw results over. Its charts are in its report"
+                f"{name} has no factors to draw results over. Its figures are in its report"
             )
-        source = source_of(findings, results, ledger, config, steps_of)
         tables = tables_of(within(figure, config.comparison.where), source)
         return tables, _warnings(figure, source)
 
@@ -198,26 +197,30 @@ def _as_options(figure: Figure) -> list[str]:
 
 
 def write_chart(chart: Plotted, file: Path) -> list[str]:
-    """Write a chart, or its table, in the format of the file's suffix. Return its caption and warnings."""
-    suffix = file.suffix.lower()
-    if isinstance(chart, list) and suffix == ".csv":
-        write_whole(file, csv_of_frames([table.to_frame() for table in chart]))
-        return []
-    if isinstance(chart, list) and suffix != ".html":
-        drawn = draw_tables(chart, project_folder(), "plot", [suffix])
-        write_whole(file, drawn.contents[suffix])
-        return [
-            *(f"warning: {each}" for each in drawn.warnings),
-            f"caption: {as_plain(drawn.caption)}",
-        ]
-    from quorumlab.sim_core.figures.charts.of_table import chart_of  # they are slow
-    from quorumlab.sim_core.figures.charts.theme import drawing_of
+    """Write a chart, or its table, in the format of the file's suffix. Return its caption and warnings.
 
-    chart = chart_of(chart) if isinstance(chart, list) else chart
-    if suffix == ".csv":
-        write_whole(file, csv_of(chart))
+    Raises:
+        UserError: The picture of a method is to be written as a page.
+    """
+    suffix = file.suffix.lower()
+    if suffix == ".html":
+        if isinstance(chart, OwnPicture):
+            raise UserError(
+                f"--output {file}: the figure {chart.name} has no tooltips, so it is no page. End "
+                "the name with .png, .svg, .pdf or .csv"
+            )
+        from quorumlab.sim_core.figures.charts.of_table import chart_of  # they are slow
+        from quorumlab.sim_core.figures.charts.theme import drawing_of
+
+        write_whole(file, figure_page(drawing_of("plot", chart_of(chart).chart)))
         return []
-    drawing = drawing_of("plot", altair_of(chart))
-    is_page = suffix == ".html"
-    write_whole(file, figure_page(drawing) if is_page else drawing.draw().content(suffix))
-    return []
+    if isinstance(chart, OwnPicture):
+        drawn = draw_default(chart, project_folder(), "plot", [suffix])
+    elif suffix == ".csv":
+        drawn = Drawn({suffix: csv_of_frames([table.to_frame() for table in chart])})
+    else:
+        drawn = draw_tables(chart, project_folder(), "plot", [suffix])
+    write_whole(file, drawn.contents[suffix])
+    if suffix == ".csv":
+        return []
+    return [*(f"warning: {each}" for each in drawn.warnings), f"caption: {as_plain(drawn.caption)}"]

@@ -10,14 +10,14 @@ import pytest
 from playwright.sync_api import expect
 
 from quorumlab.dashboard import reports
-from quorumlab.sim_core.answers.charts.gallery import render
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.figures.charts.of_table import Placement, draw
 from quorumlab.sim_core.figures.charts.theme import render_chart
-from quorumlab.sim_core.figures.charts.views import View
 from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.figures.usual_view import View
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.report.page import ReportData, write_report
+from tests.support.statistics.figures import drawn_defaults
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
 
 METRIC, FACTOR, VALUE = '</script><b>wait</b> "a.b[0]"', "it's \\ <i>", "<img src=x> $x"
@@ -35,7 +35,7 @@ def opened(page, tmp_path):
             findings_of_points(labels_of(runs), runs, report_of(runs)),
             tmp_path / "report.html",
         )
-        pictures = render(found.charts(lambda _: ()))
+        pictures = drawn_defaults(found, runs, suffixes=[".png"]).pictures
         subject = ReportData("e", [], labels_of(runs), runs, found, plot_command="quorumlab plot e")
         write_report(subject, pictures, file)
         page.context.set_offline(True)

@@ -125,10 +125,11 @@ def test_fit_to_single_values_shows_each_beside_its_prediction():
     named = ("--model", "refused_models.py:exact", "experiment.name=fit")
     assert call("calibrate", *named, *FIT, NOISE, *SETTINGS).code == 0
     results = quorumlab.load("fit")
-    spec = results.plot("fit").to_dict()
-    rows = [row for panel in spec["vconcat"] for row in spec["datasets"][panel["data"]["name"]]]
-    assert [(row["metric"], row["observed"]) for row in rows] == [("y", 3), ("z", 2)]
-    assert [row["p50"] for row in rows] == pytest.approx(results.predictions["p50"].tolist())
+    panels = results.figure("fit").axes
+    dots = [(axes.get_xlabel(), *axes.lines[0].get_xdata()) for axes in panels]
+    assert dots == [("y", 3), ("z", 2)]
+    medians = [axes.collections[0].get_segments()[0][0, 0] for axes in panels]
+    assert medians == pytest.approx(results.predictions["p50"].tolist())
 
 
 @pytest.mark.parametrize(

@@ -48,8 +48,8 @@ def rows_of(chart):
 
 
 def test_chance_of_being_best_is_the_share_of_draws_that_are_worth_the_price(treated):
-    rows = rows_of(treated.plot("chance_by_price"))
-    none, dosed = (own.set_index("price")["chance"] for _, own in rows.groupby("label"))
+    lines = treated.figure("chance_by_price").axes[0].lines
+    none, dosed = (pd.Series(line.get_ydata(), line.get_xdata()) for line in lines)
     assert dosed.to_dict() == {1: 0, 2: 0.25, 4: 0.5, 10: 0.75, 30: 1}
     assert (none + dosed).tolist() == [1] * 5
 
@@ -57,8 +57,9 @@ def test_chance_of_being_best_is_the_share_of_draws_that_are_worth_the_price(tre
 def test_value_of_information_is_the_gain_from_choosing_in_each_draw(treated):
     gains = [need - 2 for need in NEEDS]
     informed = sum(max(gain, 0) for gain in gains) / 4
-    rows = rows_of(treated.plot("information_net")).set_index("input")
-    assert rows.loc["everything", "value"] == pytest.approx(informed - sum(gains) / 4)
+    found = treated._conclude().comparison.uncertainty.information
+    (perfect,) = (each.perfect for each in found if each.metric == "net")
+    assert perfect == pytest.approx(informed - sum(gains) / 4)
 
 
 @pytest.mark.usefixtures("treated")

@@ -11,7 +11,7 @@ from scipy import optimize, stats
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.charts.of_table import draw
-from quorumlab.sim_core.figures.charts.source_data import csv_of
+from quorumlab.sim_core.figures.charts.source_data import csv_of_frames
 from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.figures.plotting.assembly import figure_of
 from quorumlab.sim_core.figures.tables.source import Source
@@ -67,6 +67,10 @@ def test_means_give_each_point_the_same_weight_if_runs_are_missing(kind):
     chart = chart_of(runs, x="churn", y="y", color="fanout", kind=kind)
     assert drawn_means(chart) == approx(of_points.groupby(["fanout", "churn"]).mean())
     assert chart.title["subtitle"][0].startswith("mean over size")
+
+
+def csv_of(chart):
+    return csv_of_frames([table.to_frame() for table in chart.tables])
 
 
 def test_mean_that_lacks_a_point_is_left_out():

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import io
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import cache
 from html import unescape
 from pathlib import Path
@@ -16,21 +18,22 @@ import pytest
 from PIL import Image
 from pypdf import PdfReader
 
-from quorumlab.sim_core.answers.charts.gallery import Gallery, render, resource_curves
+from quorumlab.dashboard.resource_chart import resource_curves
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.figures.charts.browser import vega_script
 from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.tasks.report.drawing.study_figures import StudyFigures
 from quorumlab.tasks.report.origin import Origin
 from quorumlab.tasks.report.page import ReportData, write_report
 from quorumlab.tasks.report.templates import FOLDER
+from tests.support.statistics.figures import default_figures, drawn_defaults
 from tests.support.statistics.run_records import NETWORK
 
 HOSTILE = "<script>alert(1)</script>&\"'\n$\\frac{\x00"
 GRID = {f"{a}{b}": {"a": a, "b": b} for a in range(3) for b in "xy"}
-DESIGN = {f"p{i}": {"x": i, "y": i % 7, "z": (i * 31) % 11} for i in range(9)}
 N_STEPS = 20
 
 
@@ -83,43 +86,27 @@ def make_subject(points: Mapping[str, Mapping[str, Any]], title: str = "mine") -
     )
 
 
-def pictures_of(subject: ReportData) -> Gallery:
-    return render(subject.findings.charts(make_steps))
+def figures_of(subject: ReportData) -> StudyFigures:
+    return drawn_defaults(subject.findings, subject.records, make_steps)
 
 
 @cache
-def pictures_of_grid() -> Gallery:
-    return pictures_of(make_subject(GRID))
+def figures_of_grid() -> StudyFigures:
+    return figures_of(make_subject(GRID))
 
 
-@pytest.mark.parametrize(
-    ("points", "names"),
-    [
-        (GRID, {"intervals", "effects_f1", "map_f1", "over_f1"}),
-        (DESIGN, {"intervals", "effects_f1", "factors_f1"}),
-    ],
-)
-def test_each_kind_of_experiment_has_its_charts(
-    tmp_path: Path, points: Mapping[str, Mapping[str, Any]], names: set[str]
-) -> None:
-    curves = {"curve_f1", "curve_true_confirmations", "curve_false_confirmations"}
-    pictures = pictures_of_grid() if points is GRID else pictures_of(make_subject(points))
-    found = [picture for part in pictures.values() for picture in part]
-    assert {picture.name for picture in found} == names | curves | (
-        {"ranking"} if len(points) > 2 else set()
-    )
-    for picture in found:
-        vector, bitmap, printed = picture.save(tmp_path, "experiment é")
-        title = f"{picture.name}: experiment é"
-        assert PdfReader(printed, strict=True).metadata.title == title
-        assert Image.open(bitmap).text["Title"] == title
-        assert len(list(ElementTree.parse(vector).iter())) > 50
-        assert bitmap.read_bytes().startswith(b"\x89PNG")
+def test_files_of_default_figures_name_their_origin() -> None:
+    drawn = figures_of_grid().drawn
+    assert list(drawn) == ["outcomes", "over_time"]
+    for name, each in drawn.items():
+        title = f"{name}: é"
+        assert PdfReader(io.BytesIO(each.contents[".pdf"]), strict=True).metadata.title == title
+        assert Image.open(io.BytesIO(each.contents[".png"])).text["Title"] == title
+        assert len(list(ElementTree.fromstring(each.contents[".svg"]).iter())) > 50
 
 
-def test_charts_of_the_same_data_are_the_same_files() -> None:
-    first, second = pictures_of_grid(), pictures_of(make_subject(GRID))
-    assert first == second
+def test_figures_of_the_same_data_are_the_same_files() -> None:
+    assert figures_of(make_subject(GRID)) == figures_of_grid()
 
 
 def test_long_curves_are_thinned_out() -> None:
@@ -132,17 +119,17 @@ def test_long_curves_are_thinned_out() -> None:
     assert len(picture.svg) < 100_000
 
 
-def test_one_replicate_has_charts_without_intervals() -> None:
+def test_one_replicate_has_figures_without_intervals() -> None:
     records = [record for record in make_records(GRID) if record.replicate == 0]
     report = compare(records, list(GRID), Question())
-    found = render(findings_of_points(list(GRID), records, report).charts(make_steps))
-    assert len(found) == 5
+    found = default_figures(findings_of_points(list(GRID), records, report), records, make_steps)
+    assert [each.tables[0].shows_intervals for each in found.values()] == [False, False]
 
 
-def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
+def test_report_has_its_findings_and_figures(tmp_path: Path) -> None:
     subject = make_subject(GRID)
     page = tmp_path / "report.html"
-    write_report(subject, pictures_of_grid(), page)
+    write_report(subject, figures_of_grid().pictures, page)
     text = page.read_text("utf-8")
     # By `make_records`, F1 is 0.9 at the baseline 0x, and 0.5 at 2x.
     sentence = re.search(r"2x is worse[^<]*", unescape(text))
@@ -150,8 +137,8 @@ def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
     numbers = [float(number) for number in re.findall(r"-?0\.\d+", sentence[0])]
     assert numbers[:3] == pytest.approx([0.5, 0.9, -0.4], abs=0.015)
     assert "2y is worse" not in text  # its F1 is the baseline's
-    described = re.findall(r'<figure>.*?aria-label="([^"]*)"', text, re.DOTALL)
-    assert "F1 score: mean with 95 % interval; runs per point: 3" in described
+    captions = re.findall(r"<figcaption>([^<]*)", text)
+    assert [caption.count("ean with 95 % interval") for caption in captions] == [1, 1]
 
 
 def test_report_runs_only_its_own_scripts_and_loads_nothing(tmp_path: Path) -> None:
@@ -159,23 +146,23 @@ def test_report_runs_only_its_own_scripts_and_loads_nothing(tmp_path: Path) -> N
         f"{HOSTILE}{a}{b}": {HOSTILE: a, "b": f"{HOSTILE}{b}"} for a in range(3) for b in "xy"
     }
     subject = make_subject(points, HOSTILE)
-    pictures = pictures_of(subject)
+    figures = figures_of(subject)
     page = tmp_path / "report.html"
-    write_report(subject, pictures, page)
+    write_report(replace(subject, plot_command="quorumlab plot"), figures.pictures, page)
     text = page.read_text("utf-8")
     assert "&lt;script&gt;alert(1)" in text
     assert "default-src 'none'; img-src data:; style-src 'sha256-" in unescape(text)
-    files = [picture.save(tmp_path)[0] for part in pictures.values() for picture in part]
-    for file in (page, *files):
-        text = re.sub(
-            '<script id="views" type="application/json">[^<]*</script>', "", file.read_text("utf-8")
-        )
-        own = [
-            (FOLDER / f"{name}.js").read_text("utf-8")
-            for name in ("embed", "explorer", "place", "sorting")
-        ]
-        for script in (vega_script(), *own):
-            text = text.replace(f"<script>{script}</script>", "")
-        assert not re.search(r"<(script|link|img|iframe|object|a|use)\b|\son\w+=|@import", text)
-        allowed = {"http://www.w3.org/2000/svg", "http://www.w3.org/1999/xlink"}
-        assert set(re.findall(r"https?://[^\s\"'<]+", text)) <= allowed
+    text = re.sub('<script id="views" type="application/json">[^<]*</script>', "", text)
+    text = re.sub('<img class="chart" src="data:image/png;base64,[^<>]*>', "", text)
+    own = [
+        (FOLDER / f"{name}.js").read_text("utf-8")
+        for name in ("embed", "explorer", "place", "sorting")
+    ]
+    for script in (vega_script(), *own):
+        text = text.replace(f"<script>{script}</script>", "")
+    assert not re.search(r"<(script|link|img|iframe|object|a|use)\b|\son\w+=|@import", text)
+    assert not re.search("https?://", text)
+    assert list(figures.drawn) == ["outcomes", "over_time"]
+    for each in figures.drawn.values():
+        tags = {element.tag for element in ElementTree.fromstring(each.contents[".svg"]).iter()}
+        assert not any(tag.endswith("script") for tag in tags)

@@ -59,7 +59,7 @@ def test_tables_and_charts_take_the_names_of_the_call():
     for chart in (done.plot("wait"), done.plot(x="speed", y="wait"), done.plot("wait", x="speed")):
         assert drawn(chart, "mean") == [4, 7, 13]
     assert drawn(done.plot(y="cost"), "mean") == [5, 10, 20]
-    with pytest.raises(UserError, match=r"no chart 'weight'.*or a metric: wait"):
+    with pytest.raises(UserError, match=r"no figure 'weight'.*or a metric: wait"):
         done.plot("weight")
     with pytest.raises(UserError, match="one metric or chart, but got wait, cost"):
         done.plot("wait", y="cost")
@@ -69,7 +69,7 @@ def test_tables_and_charts_take_the_names_of_the_call():
 def test_a_single_point_has_its_parameters_and_a_chart():
     done = swept("shop", speed=4)
     assert done.means[["speed", "wait"]].to_numpy().tolist() == [[4, 4]]
-    assert drawn(done.plot("wait"), "value") == [3, 4, 5]
+    assert done.plot("wait").data["runs"].tolist() == [[3, 4, 5]]
     assert done.plot(x="speed", y="wait").data[["f0", "mean"]].to_numpy().tolist() == [[4, 4]]
 
 

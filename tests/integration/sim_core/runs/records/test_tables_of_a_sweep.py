@@ -110,15 +110,6 @@ def test_groups_are_compared_with_the_run_as_the_unit(results, expected):
     assert "lower in cash.mean[side=west]" in said
 
 
-def test_charts_show_distributions_and_shares(results, expected):
-    last = pd.concat(pd.DataFrame(each["agents"][0]).query("Step == 5") for each in expected[N:])
-    (drawn,) = results.plot("agents").to_dict()["datasets"].values()
-    (cash,) = (row for row in drawn if (row["variable"], row["label"]) == ("cash", "rent-2.5"))
-    assert [cash["low"], cash["median"]] == list(last["cash"].quantile([0.25, 0.5]))
-    (drawn,) = results.plot("agents_agent_type").to_dict()["datasets"].values()
-    assert {(row["value"], row["share"]) for row in drawn} == {("Owner", 2 / 6), ("Person", 4 / 6)}
-
-
 def test_columns_give_metrics(expected):
     first = expected[0]
     last, moves = pd.DataFrame(first["agents"][0]).query("Step == 5"), pd.DataFrame(first["moves"])

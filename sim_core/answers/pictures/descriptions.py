@@ -1,0 +1,269 @@
+"""Choose at most three descriptions of figures for the outcomes of an answer.
+
+    outcomes      the outcomes over the strongest factor, or at each named point
+    over_FACTOR   the same over another factor, if the first figure cannot show its effect
+    over_time     the series that the outcomes come from
+
+They have only the fields that a study can write, and `figures/tables` computes them like any other.
+That package also knows best which roles a set of points allows. So a figure has several candidates, the
+most telling first, and the first one that is not refused is taken.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import islice
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.answers.pictures.forms import Described
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN
+from quorumlab.sim_core.figures.tables.over_steps import is_named_like_a_time, series_names
+from quorumlab.sim_core.figures.tables.roles import OUTCOME, POINT
+from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.figures.tables.tabulate import tables_of
+from quorumlab.sim_core.figures.usual_view import usual_view
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.sweeps.layout import Layout
+from quorumlab.sim_core.inference.sweeps.lines import group_codes
+from quorumlab.sim_core.results.records.interventions import change_steps
+from quorumlab.sim_core.results.records.record import metric_names
+from quorumlab.sim_core.results.series.curves import series_behind
+from quorumlab.sim_core.settings.figures import STEP, Figure
+
+MAX_FIGURES = 3
+MAX_OUTCOMES = 6
+MAX_SERIES = 4
+MAX_PANELS = 12
+MAX_CURVES = 10
+MAX_NAMED_POINTS = 24
+"""More points are drawn over their factors, because their names would not fit below an axis."""
+OUTCOMES = "outcomes"
+OVER_TIME = "over_time"
+type Fields = dict[str, Any]
+
+
+def descriptions_of(source: Source, layout: Layout, report: Report | None) -> Iterator[Described]:
+    """Yield the descriptions for the points of a source. The first one shows the answer."""
+    if not source.finished:
+        return
+    if report and report.is_sweep:  # the answer is about factors, even if the points have names
+        layout = replace(layout, has_own_names=False)
+    outcomes = _outcomes(source, report)
+    of_outcomes = _of_outcomes(source, layout, outcomes)
+    over_time = _over_time(source, layout, outcomes)
+    is_time_first = len(source.examples) == 1 or change_steps(source.finished)
+    if is_time_first:
+        first = list(over_time)
+        yield from first
+        yield from islice(of_outcomes, MAX_FIGURES - len(first))
+        return
+    n_shown = 0
+    for described in islice(of_outcomes, MAX_FIGURES):
+        n_shown += 1
+        yield described
+    if n_shown < MAX_FIGURES:
+        yield from over_time
+
+
+def description_of(source: Source, layout: Layout, metric: str) -> Described | None:
+    """Return the description that shows one metric best, or None if no run has a value of it."""
+    return next(_of_outcomes(source, layout, [metric]), None)
+
+
+def _outcomes(source: Source, report: Report | None) -> list[str]:
+    """Return the outcomes of the answer that have a value. Those with a finding get a place first."""
+    names = source.meanings.told(metric_names(source.finished))
+    with_findings: list[str] = []
+    if report and report.sweep and report.is_sweep:
+        names = [response.metric for response in report.sweep.shown]
+        with_findings = [response.metric for response in report.sweep.shown if response.has_finding]
+    elif report:
+        names = list(report.outcomes.columns) or names
+        with_findings = [each.metric for each in (*report.rankings, *report.verdicts.findings)]
+    values = {name: _drawable_values(source, name) for name in names}
+    names = [name for name in names if values[name]]
+    names = [name for name in names if len(values[name]) > 1] or names
+    kept = sorted(names, key=lambda name: name not in with_findings)[:MAX_OUTCOMES]
+    return [name for name in names if name in kept]
+
+
+def _drawable_values(source: Source, metric: str) -> set[float]:
+    values = (run.metrics.get(metric) for run in source.finished)
+    return {value for value in values if value is not None and abs(value) < MAX_DRAWN}
+
+
+def _first_possible(
+    name: str, candidates: Iterable[Fields], source: Source, kind: str | None = None
+) -> Iterator[Described]:
+    """Yield the first candidate that can be drawn, if any. With `kind`, its tables must be of that kind."""
+    for fields in candidates:
+        figure = Figure.model_validate(fields)
+        try:
+            tables = tables_of(figure, source)
+        except UserError:
+            continue
+        if kind is None or all(table.kind == kind for table in tables):
+            yield Described(name, figure, tables)
+            return
+
+
+def _with_y(fields: Fields, names: Sequence[str]) -> Fields:
+    """Return fields with a panel for each of several outcomes or series."""
+    facet = [*fields.get("facet", ()), *([OUTCOME] if len(names) > 1 else [])]
+    return fields | {"y": names, "facet": facet}
+
+
+def _key(layout: Layout, axis: int) -> str:
+    """Return the name by which a description calls a factor."""
+    name = layout.factors[axis].name
+    return f"parameters.{name}" if name in (STEP, POINT, OUTCOME) else name
+
+
+def _has_factors(layout: Layout) -> bool:
+    """Return whether points are known by their factors, and not by their names."""
+    is_named = layout.has_own_names and len(layout.labels) <= MAX_NAMED_POINTS
+    return bool(layout.factors) and not is_named
+
+
+def _axes(source: Source, layout: Layout, outcomes: Sequence[str]) -> list[int]:
+    """Return the factors, with the one first that has the strongest effect on the outcomes."""
+    responses = [found for name in outcomes if (found := source.response(layout, name))]
+    if source.sweep and responses:
+        return source.sweep.axes(*responses)
+    return source.strongest_first(layout, next(iter(outcomes), ""))
+
+
+def _of_outcomes(source: Source, layout: Layout, outcomes: Sequence[str]) -> Iterator[Described]:
+    if not outcomes:
+        return
+    at_points = _with_y({"x": POINT}, outcomes)
+    if not _has_factors(layout):
+        yield from _first_possible(OUTCOMES, [at_points], source)
+        return
+    axes = _axes(source, layout, outcomes)
+    yield from _first_possible(OUTCOMES, [*_over(layout, axes, outcomes), at_points], source)
+    if layout.is_grid and layout.has_all_lines(axes[0]):
+        return
+    for axis in (axis for axis in axes[1:] if not layout.is_grid or layout.blocks[axis]):
+        candidates = _over(layout, [axis, *(other for other in axes if other != axis)], outcomes)
+        yield from _first_possible(f"over_{layout.factors[axis].short_name}", candidates, source)
+
+
+def _over(layout: Layout, axes: Sequence[int], outcomes: Sequence[str]) -> Iterator[Fields]:
+    """Yield the candidates for a figure over the first of the factors."""
+    view = usual_view(layout, outcomes[0], axes)
+    panels = view.panels
+    if len(outcomes) > 1:
+        sizes = (len(layout.factors[axis].levels) * len(outcomes) for axis in panels)
+        panels = panels[:1] if next(sizes, 0) <= MAX_PANELS else ()
+    fields = {
+        "x": _key(layout, view.x),
+        "color": None if view.color is None else _key(layout, view.color),
+        "facet": [_key(layout, axis) for axis in panels],
+    }
+    if view.kind == "map":
+        yield _with_y(fields | {"kind": "heatmap"}, outcomes)
+    yield _with_y(fields, outcomes)
+    yield _with_y({"x": fields["x"]}, outcomes)
+
+
+def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Iterator[Described]:
+    """Yield the time course of the series behind the outcomes, if they have any."""
+    series = _series_with_steps(source)
+    meanings = source.meanings
+    without_last_value = [name for name in meanings.main(series) if name not in outcomes]
+    behind = (
+        series_behind(
+            meanings.defined[name].formula if name in meanings.defined else name,
+            series,
+            has_cost=meanings.has_cost,
+        )
+        for name in outcomes or without_last_value
+    )
+    names = [name for name in dict.fromkeys(behind) if name is not None]
+    x = STEP
+    if names and all(run.horizon == 1 for run in source.finished):  # a log may have its own clock
+        clocks = [name for name in series if is_named_like_a_time(name, source)]
+        names = [name for name in names if name not in clocks]
+        table = next(iter(names), "").rpartition(".")[0]
+        names = [name for name in names if name.rpartition(".")[0] == table]
+        x = next((name for name in clocks if name.rpartition(".")[0] == table), STEP)
+    names = names[:MAX_SERIES]
+    if not names:
+        return
+    start = {"x": x, "titles": _titles_of_interventions(source)}
+    candidates = (
+        _with_y(start | fields, names) for fields in _curves(source, layout, outcomes, len(names))
+    )
+    yield from _first_possible(OVER_TIME, candidates, source, "courses")
+
+
+def _series_with_steps(source: Source) -> list[str]:
+    """Return the series that have several values in a run, judging by the first chunk of steps."""
+    if source.steps_of is None:
+        return []
+    examples = list({run.label: run for run in source.finished}.values())[:MAX_CURVES]
+    steps = next(iter(source.steps_of(examples)), None)
+    if steps is None:
+        return []
+    names = series_names(source, [run.label for run in examples])
+    counts = steps.groupby("run_id", observed=True)[names].count().max()
+    return [name for name in names if counts[name] > 1]
+
+
+def _titles_of_interventions(source: Source) -> dict[str, str]:
+    steps = change_steps(source.finished)
+    if len(steps) > MAX_SERIES:  # their lines would hide the curves
+        return {}
+    named = source.words.named_steps()
+    return {f"{STEP}={step}": "intervention" for step in steps if step not in named}
+
+
+def _curves(
+    source: Source, layout: Layout, outcomes: Sequence[str], n_series: int
+) -> Iterator[Fields]:
+    """Yield the candidates for the curves of a time course. None of them averages over points."""
+    n_points = len(source.examples)
+    if n_points == 1:
+        yield {}
+        return
+    if layout.is_grid and _has_factors(layout):
+        axes = _axes(source, layout, outcomes)
+        axes.sort(key=lambda axis: not layout.factors[axis].name.startswith("intervention."))
+        sizes = [len(layout.factors[axis].levels) for axis in axes]
+        color = {"color": _key(layout, axes[0])}
+        has_room = len(axes) == 2 and sizes[1] <= MAX_SERIES and sizes[1] * n_series <= MAX_PANELS
+        if has_room and sizes[0] <= MAX_CURVES and layout.is_complete:
+            yield color | {"facet": [_key(layout, axes[1])]}
+        yield color | {"where": _line_along(source, layout, axes[0], outcomes)}
+    if n_points <= MAX_CURVES:
+        yield {"color": POINT}
+
+
+def _line_along(source: Source, layout: Layout, axis: int, outcomes: Sequence[str]) -> Fields:
+    """Return the slice along one factor in which it changes the first outcome most."""
+    means = source.means_of_survivors(outcomes[0]) if outcomes else {}
+    groups = group_codes(layout.codes, [axis])
+    lines: dict[int, list[int]] = {}
+    for cell in layout.codes[:, axis].argsort().tolist():
+        lines.setdefault(groups[cell], []).append(cell)
+
+    def change(line: Sequence[int]) -> tuple[float, int]:
+        found = (means[label].mean for cell in line if (label := layout.labels[cell]) in means)
+        known = [mean for mean in found if mean is not None and abs(mean) < MAX_DRAWN]
+        return max(known, default=0) - min(known, default=0), len(line)
+
+    cells = max(lines.values(), key=change)
+    where = {
+        _key(layout, other): factor.values[cells[0]]
+        for other, factor in enumerate(layout.factors)
+        if other != axis
+    }
+    if len(cells) > MAX_CURVES:
+        places = np.linspace(0, len(cells) - 1, MAX_CURVES).round().astype(int)
+        where[_key(layout, axis)] = [layout.factors[axis].values[cells[place]] for place in places]
+    return where
