@@ -32,6 +32,7 @@ from quorumlab.sim_core.inference.sweeps.lines import group_codes
 from quorumlab.sim_core.results.records.interventions import change_steps
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.series.curves import series_behind
+from quorumlab.sim_core.settings.experiment import validated
 from quorumlab.sim_core.settings.figures import STEP, Figure
 
 MAX_FIGURES = 3
@@ -83,7 +84,8 @@ def _outcomes(source: Source, report: Report | None) -> list[str]:
         with_findings = [response.metric for response in report.sweep.shown if response.has_finding]
     elif report:
         names = list(report.outcomes.columns) or names
-        with_findings = [each.metric for each in (*report.rankings, *report.verdicts.findings)]
+        with_findings = [ranking.metric for ranking in report.rankings]
+        with_findings += [comparison.metric for comparison in report.verdicts.findings]
     values = {name: _drawable_values(source, name) for name in names}
     names = [name for name in names if values[name]]
     names = [name for name in names if len(values[name]) > 1] or names
@@ -101,8 +103,8 @@ def _first_possible(
 ) -> Iterator[Described]:
     """Yield the first candidate that can be drawn, if any. With `kind`, its tables must be of that kind."""
     for fields in candidates:
-        figure = Figure.model_validate(fields)
         try:
+            figure = validated(Figure, fields)
             tables = tables_of(figure, source)
         except UserError:
             continue

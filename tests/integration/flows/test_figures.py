@@ -90,7 +90,7 @@ def test_default_figures_are_descriptions_that_can_be_pasted_into_the_study():
     ran(*sweep, *settings, "+study=pasted", name="main")
     assert pictures("main") == {"over_time"}
     assert (folder / "plots/over_time.csv").read_text() == before
-    assert "<pre" not in (folder / "report.html").read_text()
+    assert "paste this" not in (folder / "report.html").read_text()
 
 
 @pytest.mark.nightly

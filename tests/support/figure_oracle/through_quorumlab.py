@@ -49,7 +49,8 @@ def draw_figure(results, description):
     """Return the Matplotlib figure, and the caption that `quorumlab plot` would print."""
     fields = description.keywords()
     figure = results.figure(**fields)
-    return figure, as_plain(caption_of(results._tables(Figure(**fields))))
+    tables = results._tables(Figure(**fields)) if fields else results._default(None, "").tables
+    return figure, as_plain(caption_of(tables))
 
 
 def draw_svg(results, description):
