@@ -224,14 +224,20 @@ class _Tests:
         is_by_ratios = has_log_axis or (
             is_log is None and spans_powers_of_ten(values, self._samples)
         )
-        self._has_large_means = are_apart(self._samples, APART)
+        has_large_means = are_apart(self._samples, APART)
         if self._is_single:
             errors = np.full(len(cells), _roughness(values, self._codes))
             if is_by_ratios:
                 errors = values * _roughness(np.log(values), self._codes)
             self._means = with_errors(values, errors, 1.0)
         self.surface = Surface(
-            layout, self._codes, self._means, self._scale, is_by_ratios, has_log_axis
+            layout,
+            self._codes,
+            self._means,
+            self._scale,
+            is_by_ratios,
+            has_large_means,
+            has_log_axis,
         )
 
     def effect(self, term: Term) -> FactorEffect:
@@ -258,13 +264,13 @@ class _Tests:
         share = min(1.0, float(self._sizes @ term.fitted(self._means.values) ** 2) / self.squares)
         p = self._p(term, sums)
         # Whether a factor matters does not depend on the scale. Whether two factors interact does.
-        may_use_ratios = self._has_large_means and (
+        may_use_ratios = self.surface.has_large_means and (
             len(term.axes) == 1 or self.surface.is_by_ratios
         )
         if p is not None and may_use_ratios and not self.surface.has_log_axis:
             p = self._p_with_ratios(term, p)
         is_plain = self._is_plain(term, self._samples) or (
-            self._has_large_means and self._is_plain(term, list(map(np.log, self._samples)))
+            self.surface.has_large_means and self._is_plain(term, list(map(np.log, self._samples)))
         )
         is_shown = p is None or p < self._alpha or is_plain
         if self._is_single:

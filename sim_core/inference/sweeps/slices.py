@@ -256,7 +256,11 @@ class _Describer:
             mean_curve = self._surface.curve(self._axis, self._everywhere)
             assert mean_curve is not None
             claim = self._claim(next(iter(distinct_kinds)), mean_curve, ())
-            if claim.turn is not None or claim.shape in MONOTONE_SHAPES:
+            if (
+                claim.turn is not None
+                or claim.shape in MONOTONE_SHAPES
+                or not self._factor.is_number
+            ):
                 return [claim]
         if len(distinct_kinds) > MAX_CLAIMS and (len(partners) > 1 or self._factor.is_number):
             return None
@@ -318,6 +322,15 @@ class _Describer:
                 (np.ptp(slice_curve.means.values) for slice_curve in slices), default=0.0
             )
             is_flat = is_flat and is_within(pairwise(curve.means)[0], FLAT * largest_mean_change)
+        elif (
+            self._surface.has_large_means
+        ):  # with small values, a small change can be a large ratio
+            slices = self._slicing.curves(self._partners[:1]).values()
+            largest_ratio = max(
+                (np.ptp(other.means.values) / other.means.values.max() for other in slices),
+                default=0.0,
+            )
+            is_flat = is_flat and is_within(moves, FLAT * largest_ratio * curve.means.values.max())
         if p_of_any_change(curve) < self._alpha / n_slices:
             shape = without_doubtful_turn(curve, curve.shape(self._alpha))
             is_notable = np.ptp(curve.judged.values) > NOTABLE * largest_change

@@ -77,7 +77,9 @@ class Surface:
     """Divided by `scale`."""
     scale: float
     is_by_ratios: bool
-    has_log_axis: bool = False
+    has_large_means: bool
+    """Whether all runs are positive, and those of some points are `APART`."""
+    has_log_axis: bool
     """Whether the user has asked for ratios. Equal ratios are then no interaction."""
 
     @cached_property
