@@ -36,7 +36,8 @@ collect:
   file: null # CSV or JSON file of results that each run writes
   patterns: {} # regular expressions for numbers in printed text or in the file, such as {ill: '(\d+) ill'}
   again: null # read Mesa's reporters again after each step; null: only if step() collects before it does anything else
-  every: null # tables keep every Nth collection and the last; null: `agents` keeps the last, `model` keeps all
+  every: null # tables, reporters and stop_when take every Nth step and the last; null: only `agents` keeps just the last
+  keep: null # the arrays and large dictionaries to store, such as [grid]; null: all, up to 1 GB in an experiment
 
 simulation:
   steps: null # null: a model with steps runs until it ends, and is refused if it has no end

@@ -36,7 +36,14 @@ from quorumlab.flows.archive.contents.needs import Needs
 from quorumlab.flows.archive.contents.privacy import is_secret
 from quorumlab.flows.archive.contents.project import CONFIDENTIAL, ProjectFiles
 from quorumlab.sim_core.hashing import sha256_of_file
-from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import (
+    ARRAYS,
+    TABLES,
+    array_file,
+    arrays_of,
+    descriptions,
+    table_file,
+)
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.process.read_variables import without_hashes
@@ -106,6 +113,12 @@ class Records:
                 name for name in tables if table_file(name, tables) not in self._withheld_tables
             )
             details[TABLES] = {name: tables[name]._asdict() for name in kept}
+        if arrays := arrays_of(details):
+            details[ARRAYS] = {
+                name: array._asdict()
+                for name, array in arrays.items()
+                if array_file(name, arrays) not in self._withheld_tables
+            }
         if "appended" in details:
             details["appended"] = [n for n in details["appended"] if not self._names.is_hidden(n)]
         if "warnings" in details:

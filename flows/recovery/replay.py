@@ -49,7 +49,7 @@ from quorumlab.sim_core.runs.records.checks import (
     differing_columns,
     differing_tables,
 )
-from quorumlab.sim_core.runs.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import fingerprints
 from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
 from quorumlab.sim_core.runs.same_run import Part, RunComparison, RunContent, compare_contents
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
@@ -104,7 +104,7 @@ def _uses_to_compare(uses: Sequence[Use]) -> list[Use]:
     those tables. The last pair in `uses` is also included if it has no result.
     """
     results = {
-        (row.id, row.horizon if descriptions(row.details) else None): (experiment, row)
+        (row.id, row.horizon if fingerprints(row.details) else None): (experiment, row)
         for experiment, row in uses
         if row.has_result
     }
@@ -308,9 +308,9 @@ def _has_same_tables(
         return True
     damaged = damaged_tables(folder, row.details)
     for name in names:
-        text = f"the table {name} differs"
-        file = table_file(name, descriptions(row.details))
-        if file in last.files and name not in damaged:
+        kind, file, _ = fingerprints(row.details)[name]
+        text = f"the {kind} {name} differs"
+        if kind == "table" and file in last.files and name not in damaged:
             columns = differing_columns(StoredFile(folder, file).source(), last.files[file])
             text += f" in {listed(columns) or 'its columns'}"
         console.print(for_terminal(text))
@@ -335,8 +335,8 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
             files.receive(part, sender)
         kept = files.keep(last, row.attempt, sender)
         for name in sorted(tables):
-            file = table_file(name, descriptions(row.details))
+            kind, file, _ = fingerprints(row.details)[name]
             write_whole(run_folder / file, StoredFile(kept, file).read_bytes())
-            console.print(f"the table {name} is restored", markup=False)
+            console.print(f"the {kind} {name} is restored", markup=False)
         if last.outputs is not None:
             delivery.deliver_missing(kept.name, last.outputs, kept)

@@ -1,4 +1,4 @@
-"""Restore missing or truncated tables of an experiment's runs.
+"""Restore missing or truncated tables and arrays of an experiment's runs.
 
 The runs are simulated again, and the stored hashes prove that the new tables equal the lost tables.
 
@@ -17,7 +17,7 @@ from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.ledger.run_queries import each_run, may_have_detail
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.files.run_files import RunFiles
-from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import ARRAYS, TABLES, fingerprints
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
 from quorumlab.sim_core.system.folders.workspace import write_whole
@@ -53,8 +53,8 @@ def restore_lost_tables(session: Session) -> None:
 def runs_with_lost_tables(ledger: Ledger, name: str) -> list[RunRow]:
     """Return an experiment's runs that have lost a table, sorted by point and replicate."""
     files = RunFiles(ledger.workspace)
-    rows = each_run(ledger, name, may_have_detail(TABLES))
-    lost = [row for row in rows if descriptions(row.details) and _lost_table_names(files, row)]
+    rows = each_run(ledger, name, may_have_detail(TABLES) | may_have_detail(ARRAYS))
+    lost = [row for row in rows if fingerprints(row.details) and _lost_table_names(files, row)]
     return sorted(lost, key=lambda row: (row.point, row.replicate))
 
 
@@ -75,6 +75,6 @@ def _restore(files: RunFiles, row: RunRow, spec: RunSpec | None) -> None:
     if differing := set(names).intersection(differing_tables(row.details, last.details)):
         raise UserError(f"repeating the run gives different values in {listed(sorted(differing))}")
     for name in names:
-        file = table_file(name, descriptions(last.details))
+        file = fingerprints(last.details)[name].file
         content = last.files.get(file) or last.large_files[file].path.read_bytes()
-        write_whole(folder / table_file(name, descriptions(row.details)), content)
+        write_whole(folder / fingerprints(row.details)[name].file, content)

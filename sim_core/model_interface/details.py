@@ -35,6 +35,7 @@ class Details(TypedDict, total=False):
     reaches_out: bool  # only a repeat shows whether it still holds; see `user_models.repeated_run`
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`
+    arrays: dict[str, Any]  # see `runs.records.stored.ArrayDescription`
     empty_tables: list[str]
     tables_of_conditions: dict[str, Any]  # see `runs.records.conditions`
     # Of the one run that is checked

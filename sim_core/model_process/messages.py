@@ -49,6 +49,7 @@ class Request(TypedDict, total=False):
     steps: int
     is_open: bool  # whether the steps are only a bound, which the model must not know
     collect: Values
+    is_earlier: bool  # a run of a release up to 0.8.0, which is repeated as it was
     intervention: Values  # its `step`, `apply` and `values`
     isolation: str | None  # without one, `LoadedModel.ask` chooses
     is_protected: bool  # stop before a change outside the private copy
@@ -112,6 +113,8 @@ class Response(TypedDict, total=False):
     records: Values  # tables, see `reading.columns`
     tables: dict[str, str]  # CSV files
     empty_tables: list[str]
+    arrays: Values  # the `file` and `shape` of each; for these two, see `reading.kept_data`
+    data_bytes: dict[str, int]
     mesa_seed: int | None
     draws_nothing: bool  # also in a checkpoint; see `draws`
     own_seeds: Values  # see `seed_notes`

@@ -46,8 +46,9 @@ HEAD_START = "QUORUMLAB_HEAD_START"
 APPLY = "apply"
 """The key of an intervention that names a function."""
 REPORTERS_KEY = "collect.reporters"
+KEEP_KEY = "collect.keep"
 LAST_ONLY = -1
-"""The value of `collect.every` that keeps only the agents' last step."""
+"""The value of `collect.every` that keeps only the agents' last step, and calls reporters only then."""
 MAX_TABLE_BYTES = MAX_LINE_BYTES * 3 // 4
 """The limit of all tables of a run, in Base64. They must fit into one response."""
 PARQUET_SUFFIXES = (".parquet", ".pq")

@@ -36,6 +36,7 @@ its exit code. `replay` and `reproduce` would fail because of them.
 
 from __future__ import annotations
 
+import io
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -48,7 +49,7 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.runs.files.small_files import StoredFile
-from quorumlab.sim_core.runs.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import Fingerprint, fingerprints
 from quorumlab.sim_core.runs.run_row import INFINITE
 
 if TYPE_CHECKING:  # PyArrow is slow to import, and most runs have no tables
@@ -109,7 +110,7 @@ class RunContent:
     length: int | None = None
     """The number of steps. Like `head`, it is compared only if both runs have it."""
     tables: Mapping[str, str] = field(default_factory=dict)
-    """The hash of each table."""
+    """The hash of each table and array."""
     files: Mapping[str, str] = field(default_factory=dict)
     """The hash of each file that the run has written."""
     head: str | None = None
@@ -124,7 +125,7 @@ class RunContent:
         files: Mapping[str, bytes] | Path,
     ) -> RunContent:
         """Return the results and tables of a run. `files` are its files, or their stored folder."""
-        tables = descriptions(details)
+        tables = fingerprints(details)
         # JSON has no infinity. The ledger has None in its place, and the sign among the details.
         infinite = {name: sign * math.inf for name, sign in details.get(INFINITE, {}).items()}
         # A string may be a path or the time of day, so categories count only if a run has nothing else.
@@ -133,7 +134,7 @@ class RunContent:
         return cls(
             results={**results, **infinite, **shares},
             tables={name: table.sha256 for name, table in tables.items()},
-            read_table=lambda name: _read_table(table_file(name, tables), files),
+            read_table=lambda name: _read_table(tables[name], files),
         )
 
     @classmethod
@@ -340,12 +341,20 @@ def _shown(value: float | None) -> float | str:
     return UNDEFINED if value is None or value != value else value
 
 
-def _read_table(file: str, files: Mapping[str, bytes] | Path) -> pa.Table | None:
+def _read_table(stored: Fingerprint, files: Mapping[str, bytes] | Path) -> pa.Table | None:
+    """Return a table. An array of floats gives one column, which is named after its shape."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
     if isinstance(files, Path):
-        stored = StoredFile(files, file)
-        return pq.ParquetFile(stored.source()).read() if stored.exists() else None
-    # A large table is not among the files that travel with a result.
-    return pq.ParquetFile(pa.BufferReader(files[file])).read() if file in files else None
+        file = StoredFile(files, stored.file)
+        content = file.read_bytes() if file.exists() else None
+    else:  # a large table is not among the files that travel with a result
+        content = files.get(stored.file)
+    if content is None:
+        return None
+    if stored.kind == "table":
+        return pq.ParquetFile(pa.BufferReader(content)).read()
+    array = np.load(io.BytesIO(content), allow_pickle=False)
+    is_float = array.dtype.kind == "f"
+    return pa.table({str(array.shape): array.ravel().astype(np.float64)}) if is_float else None

@@ -1,1 +1,1 @@
-"""Refuse an experiment whose tables would fill the disk, or whose replicates share a seed."""
+"""Refuse an experiment whose tables or arrays would fill the disk, or whose replicates share a seed."""

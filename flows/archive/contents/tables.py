@@ -4,7 +4,7 @@ The ledger stores the hash of each table, so private text cannot be removed from
 from a printed line. A table is packed either whole or not at all. It is left out if a cell contains
 a secret, a local path or a hidden name, or if another file with the same rows is left out. The
 table is then left out for all runs, and `records.py` removes it from the runs' details, so that
-`verify` does not report it as lost.
+`verify` does not report it as lost. Arrays are treated like tables.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import re
 from collections.abc import Sequence
 from pathlib import PurePosixPath
 
+import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
@@ -21,7 +22,7 @@ from quorumlab.flows.archive.contents.outputs import COPIED, RunFile
 from quorumlab.flows.archive.contents.privacy import is_secret
 from quorumlab.flows.archive.contents.project import CONFIDENTIAL, ProjectFiles
 from quorumlab.sim_core.runs.files.small_files import StoredFile
-from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS, descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import ARRAYS, FINAL_AGENTS, fingerprints
 from quorumlab.sim_core.runs.run_row import RunRow
 
 PRIVATE_PATH = "it has a path of this machine, or names a file that is left out"
@@ -42,11 +43,8 @@ def withheld_tables(
     outputs = {file.name for file in every} & project.left_out.keys()
     sources: dict[str, set[str]] = {}
     for row in rows:
-        tables = descriptions(row.details)
-        for name in tables:
-            sources.setdefault(table_file(name, tables), set()).update(
-                _patterns_of_copies(name, row)
-            )
+        for name, each in fingerprints(row.details).items():
+            sources.setdefault(each.file, set()).update(_patterns_of_copies(name, row))
     for name, stored in every:
         if name not in sources or name in project.left_out:
             continue
@@ -76,6 +74,11 @@ def _patterns_of_copies(table: str, row: RunRow) -> list[str]:
 
 def _strings_as_assignments(file: StoredFile) -> str:
     """Return each distinct string of a table on a separate line, as `column = 'value'`."""
+    if file.name.startswith(f"{ARRAYS}/"):
+        array = file.read_array(is_mapped=True)
+        parts = [array[field] for field in array.dtype.names] if array.dtype.names else [array]
+        texts = (text for part in parts if part.dtype.kind in "SU" for text in np.unique(part))
+        return "\n".join(f"{file.path.stem} = {text.item()!r}" for text in texts)
     with pq.ParquetFile(file.source()) as parquet_file:
         table = parquet_file.read(
             [field.name for field in parquet_file.schema_arrow if "string" in str(field.type)]

@@ -1,4 +1,4 @@
-"""The methods of `Results` that read the tables, files and alerts of individual runs."""
+"""The methods of `Results` that read the tables, arrays, files and alerts of individual runs."""
 
 from __future__ import annotations
 
@@ -89,6 +89,34 @@ class RunData:
             None if steps is None else list(steps if isinstance(steps, Iterable) else [steps])
         )
         return tables.frame(columns, points, step_list)
+
+    def arrays(self, name: str, *, points: Sequence[str] | None = None) -> pd.DataFrame:
+        """Return a row for each finished run, with one of its arrays in the column `array`.
+
+        The other columns identify the run, as in `table`. Each array has the shape and the type
+        that the model gave it.
+
+        Args:
+            name: The name under which the model or a reporter returns the array, or its name in
+                `collect.attributes`.
+            points: The labels of the points to read. The default is all points.
+
+        Raises:
+            UserError: The array or a point does not exist.
+
+        Examples:
+            >>> from pathlib import Path
+            >>> from quorumlab import run
+            >>> _ = Path("board.py").write_text("def play(n=2): return {'n': n, 'grid': [[n] * n] * n}")
+            >>> results = run("parameters.n=2,3", model="board.py:play", quiet=True)
+            >>> results.arrays("grid", points=["n-2"])["array"][0].tolist()
+            [[2, 2], [2, 2]]
+        """
+        from quorumlab.flows.python.reading.run_arrays import arrays_frame
+
+        points = [points] if isinstance(points, str) else points
+        expect_known("point", points or (), self._labels_of_runs())
+        return arrays_frame(self.folder.parents[1], self._results.records, name, points)
 
     @property
     def agents(self) -> pd.DataFrame:

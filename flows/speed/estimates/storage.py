@@ -16,6 +16,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.retention import size_of
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.records.stored import array_file, arrays_of
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 
@@ -70,6 +71,8 @@ def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
     outputs = [entry for s in trial.segments if s.outputs for entry in s.outputs.entries]
     large = {name for segment in trial.segments for name in segment.large_files}
     files += sum(output.size for output in outputs if output.stored_name in large)
+    arrays = (each for s in trial.segments for each in arrays_of(s.details).items())
+    files += sum(array.n_bytes for name, array in arrays if array_file(name, ()) in large)
     return Stored(growth / n_copies / trial.share, checkpoints + trial.part_bytes + files)
 
 

@@ -1,4 +1,4 @@
-"""Delete the tables that runs had before they got more steps. The shorter results are then not reused."""
+"""Delete the tables and arrays that runs had before they got more steps. The shorter results are then not reused."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.attempts import lock_pointers
 from quorumlab.sim_core.ledger.tables import LINK_TABLES, RUNS, SUMMARIES
 from quorumlab.sim_core.runs.files.run_files import RunFiles, stored_files
-from quorumlab.sim_core.runs.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import fingerprints
 
 
 def sizes_of_shorter_tables(ledger: Ledger) -> list[int]:
@@ -55,8 +55,8 @@ def _unused(connection: Connection, files: RunFiles) -> Iterator[tuple[Path, set
         .where(result.horizon < RUNS.c.steps, *(~use for use in uses))
     )
     for key, horizon, attempt, details in connection.execute(shorter).all():
-        if tables := descriptions(details or {}):
-            yield files.of(key, horizon, attempt), {table_file(name, tables) for name in tables}
+        if tables := fingerprints(details or {}):
+            yield files.of(key, horizon, attempt), {each.file for each in tables.values()}
 
 
 def _unedited(folder: Path, names: set[str]) -> list[Path]:

@@ -25,7 +25,7 @@ class AgentPyStepper(Stepper):
     def final(self) -> Values:
         """Return what the model reports at its end, and the last records."""
         self.model.end()
-        reported = self.report.flatten(reporters_of(self.model))
+        reported = self.report.flatten(reporters_of(self.model), has_data=True)
         return {**reported, **self._recorded(since=0), **reported}
 
     def _recorded(self, since: int) -> Values:
@@ -46,7 +46,7 @@ class AgentPyStepper(Stepper):
                     values[name] = newest[0]
                 else:
                     values[f"{kind}.{name}"] = summarise(newest)
-        return self.report.flatten(values)
+        return self.report.flatten(values, has_data=True)
 
 
 def reporters_of(model: Any) -> Values:

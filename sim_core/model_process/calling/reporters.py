@@ -12,6 +12,9 @@ Each public function that the file itself defines is a *reporter*. A run gives w
         model.step()
         metrics = {"ill": ill(model), **own_metrics}
 
+With `collect.every=N`, the reporters are called only after every Nth step, and at the end of the run
+(`Stepper.is_due`).
+
 A class that runs in one call is read once, after that call. A reporter such as `def order(model, result)`
 then also gets what the call has returned. The reporters of a function get its return value, and those of a
 script get its module. What a reporter returns goes through `Report.flatten`, like the model's own results.
@@ -251,14 +254,14 @@ class Reporters:
         """Return the metrics of the last `call`, followed by the model's `own`.
 
         `categories` are the names of the model's other results. For a model that `is_call`, a list is
-        a series, and tables are kept.
+        a series.
 
         Raises:
             BadReporter: the model uses one of the names.
         """
         metrics: Values = {}
         for name, value in self.values.items():
-            found = report.flatten({name: value}, has_series=is_call)
+            found = report.flatten({name: value}, has_series=is_call, has_data=True)
             for each in (name, *found):
                 if each in own or each in categories:
                     raise BadReporter(
@@ -266,9 +269,12 @@ class Reporters:
                         "Rename the reporter"
                     )
             metrics.update(found)
-            if is_call:
-                keep(report, tables_in(value, (name,)))
         return {**metrics, **own}
+
+    def keep_tables(self, report: Report) -> None:
+        """Keep the tables that the last `call` has returned."""
+        for name, value in self.values.items():
+            keep(report, tables_in(value, (name,)))
 
     def without_number(self, report: Report) -> Unusable:
         """Return the error for a run in which neither the reporters nor the model gave a number."""

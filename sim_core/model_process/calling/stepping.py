@@ -23,6 +23,10 @@ take the place of the fifth. So do the functions of `collect.reporters` (`callin
 For example, a Mesa model with the model reporter `Gini` and the agent reporter `wealth`
 has the metrics `Gini`, `wealth.mean`, `wealth.min` and `wealth.max`.
 
+With `collect.every=N`, the reporters and the user's `stop_when` are asked only after every Nth step.
+If the run ends between two such steps, the reporters give its results but no value of its series, so
+that a longer run begins with the same series.
+
 A checkpoint holds a stepper's attributes by name, and a resumed run puts them into a new stepper.
 So do not rename an attribute: the checkpoints of earlier releases have the present names.
 """
@@ -37,8 +41,9 @@ from typing import Any
 
 from ..hooks import is_from
 from ..messages import Request
-from ..protocol import NeedsWrapper, Unusable, Values, doubt
+from ..protocol import LAST_ONLY, NeedsWrapper, Unusable, Values, doubt
 from ..reading.agent_tables import Block, Members, final_agents, tables_within_limit
+from ..reading.arrays import is_grid
 from ..reading.attributes import (
     agents_in_arrays,
     attributes_as_tables,
@@ -61,6 +66,7 @@ from .stopping import (
     flags_of,
     going_flags,
     has_run_out,
+    period_of_stop,
     question_about_end,
     raised_flag,
     signal_in,
@@ -139,6 +145,10 @@ class Stepper:
         self.reported: Values | None = None
         """What `metrics()` and the named attributes gave after the last step."""
         self.every = request["collect"].get("every")
+        self.is_earlier = request.get("is_earlier", False)
+        self.period = 1 if self.is_earlier else self.every or 1
+        """The steps from one call of the reporters to the next, or `LAST_ONLY`."""
+        self.stop_period = 1 if self.looks_for_end else period_of_stop(self.stop_when, self.period)
         self.members = Members()
         self.may_read_again = request["collect"].get("again") is not False
         self.reads_arrays = "arrays" in binding.get("extras", ())
@@ -150,7 +160,15 @@ class Stepper:
 
     @property
     def running(self) -> bool:
-        """Whether the model wants to go on."""
+        """Whether the model wants to go on, or is not asked after this step."""
+        return self.length % self.stop_period != 0 or self._wants_to_go_on()
+
+    @property
+    def is_due(self) -> bool:
+        """Whether the reporters are called after the step that the model has just taken."""
+        return self.period != LAST_ONLY and self.length > 0 and self.length % self.period == 0
+
+    def _wants_to_go_on(self) -> bool:
         if self.follows_flags and raised_flag(self.model):
             return False
         return wants_to_go_on(self.model, self.stop_when, self.signals)
@@ -174,17 +192,17 @@ class Stepper:
 
     def would_go_on(self, horizon: int) -> bool:
         """Return whether the run has ended only because it has reached the horizon."""
-        return self.length >= horizon and self.running
+        return self.length >= horizon and self._wants_to_go_on()
 
     def step(self) -> Values:
         """Take one step and return its metrics."""
         self.report.step = self.length
         self.report.counters.at_end.clear()
         metrics = self.own_step()
-        if self.reporters:
+        if self.is_due and self.reporters:
             self.reporters.call(self.model, step=self.length)
-            # After the first step, the report may still have the reporters' own categories.
-            categories = list(self.report.categories) if self.length == 1 else []
+            # After their first call, the report may still have the reporters' own categories.
+            categories = list(self.report.categories) if self.length == self.period else []
             metrics = self.reporters.added_to(metrics, self.report, categories)
         self.report.step = None
         return metrics
@@ -312,7 +330,10 @@ class Stepper:
             if name in self.array_names
             or any(f"{each}.".startswith(f"{name}.") for each in self.report.dropped)
         ]
-        yield from attributes_as_tables(self.model, lost)
+        named = named_attributes(self.model, lost)
+        grids = {} if self.is_earlier else {k: v for k, v in named.items() if is_grid(v)}
+        self.report.data.update(grids)
+        yield from attributes_as_tables({k: v for k, v in named.items() if k not in grids})
         if not collectors and (recorder := recorder_of(self.model)):
             yield from recorded_tables(recorder, self.model, self._recorded_types())
 
@@ -373,14 +394,15 @@ class Stepper:
             returned = own()
             if is_checked and random_state(self.model) != before:
                 self.report.warn(DRAWING_METRICS)
-            values = self.report.flatten(returned)
+            values = self.report.flatten(returned, has_data=True)
             self.source = "metrics"
             if not (values or self.reporters or self.report.counters.at_end):
                 raise NeedsWrapper(
                     f"metrics(): expected a dict of numbers, such as {{'sheep': 120}}, not {returned!r:.100}"
                 )
         elif not self.collectors:
-            values = self.report.flatten(own if isinstance(own, Mapping) else self.returned)
+            given = own if isinstance(own, Mapping) else self.returned
+            values = self.report.flatten(given, has_data=True)
             self.source = "step" if values or self.report.counters.at_end else "attributes"
             if not values and hasattr(type(self.model), "run_for"):
                 recorder = recorder_of(self.model)
@@ -391,7 +413,7 @@ class Stepper:
             self.source = "collectors"
         if not self.attributes:
             return values
-        return {**self.report.flatten(self._named()), **values}
+        return {**self.report.flatten(self._named(), has_data=True), **values}
 
     def _has_model_numbers(self) -> bool:
         names = (name for each in self.collectors for name in each.collector.model_vars)

@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from numbers import Real
 from typing import Any
 
-from ..protocol import END_FLAGS, GOING_FLAGS, RETURNED
+from ..protocol import END_FLAGS, GOING_FLAGS, LAST_ONLY, RETURNED
 from ..reading.attributes import named_attributes, optional
 
 
@@ -37,6 +37,18 @@ def wants_to_go_on(model: Any, stop_when: str | None, signals: Sequence[bool]) -
         return (not negation) not in signals
     is_set = bool(named_attributes(model, [name], "stop_when")[name])
     return is_set if negation else not is_set
+
+
+def period_of_stop(stop_when: str | None, every: int) -> int:
+    """Return the steps between two readings of a `stop_when` that the user has set.
+
+    What `step()` returns holds for that step alone, and without any reading a run would not stop.
+
+    >>> period_of_stop("done", 10), period_of_stop("not step", 10), period_of_stop("done", -1)
+    (10, 1, 1)
+    """
+    is_returned = str(stop_when).rpartition(" ")[2] == RETURNED
+    return 1 if stop_when is None or is_returned or every == LAST_ONLY else every
 
 
 def signal_in(returned: Any) -> bool | None:

@@ -18,7 +18,7 @@ def gathered(responses: Iterable[Response]) -> Iterator[Response]:
     """Yield the responses, with consecutive steps that have the same metrics as one.
 
     That is the last of them. Its `earlier` has the values of the others, step by step, as doubles
-    in Base64.
+    in Base64. Of consecutive steps without metrics, only the last is sent.
 
     >>> steps = [{"step": n, "metrics": {"x": 0.0}} for n in (1, 2, 3)]
     >>> list(gathered(steps))[1:]
@@ -30,7 +30,7 @@ def gathered(responses: Iterable[Response]) -> Iterator[Response]:
     for response in responses:
         if "step" in response:
             note_step(response["step"])
-        is_step = response.keys() == STEP and bool(response["metrics"])
+        is_step = response.keys() == STEP
         if held and is_step and _follows(response, held):
             earlier.fromlist(list(held["metrics"].values()))
         elif held:

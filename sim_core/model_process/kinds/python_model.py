@@ -80,6 +80,7 @@ from ..reading.attributes import along_with_reporters
 from ..reading.categories import ONLY_CATEGORIES
 from ..reading.collections_log import watch_collectors
 from ..reading.example_reporter import reporter_advice
+from ..reading.kept_data import keep_data
 from ..reading.kept_tables import keep
 from ..reading.report import Report
 from ..reading.returned import metrics_of, unpacked
@@ -287,6 +288,7 @@ class PythonModel:
                     "found": dict.fromkeys(last["metrics"]),
                     "records": last.get("records", {}),
                     "empty_tables": last.get("empty_tables", []),
+                    "data_bytes": last.get("data_bytes", {}),
                 }
                 return
             if task == "reporters":
@@ -332,13 +334,15 @@ class PythonModel:
         file = ResultFile.of(collect)
         end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
         started, reporters = self._start(adapter, given, request)
+        has_reported = False
         if isinstance(started, Stepper):
             change = self._intervention(request)
             yield from gathered(run_steps(started, request, self.module_name, change))
             if started.changed is not None:
                 end["changed"] = started.changed
-            if not started.length:
-                reporters.call(started.model)
+            has_reported = 0 < started.period <= started.length
+            if not started.is_due:
+                reporters.call(started.model, step=started.length or None)
             report = started.report
             metrics = started.final()
             keep(report, started.tables())
@@ -368,14 +372,16 @@ class PythonModel:
         if reporters:
             if is_call:
                 report.dropped.clear()  # the reporters say what to take from these values
-            categories = list(report.categories) if is_call else []
+            categories = [] if has_reported else list(report.categories)
             metrics = reporters.added_to(metrics, report, categories, is_call=is_call)
+            reporters.keep_tables(report)
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})
         elif not (metrics or report.counters.at_end):  # an empty counter has only zeros
             if reporters:
                 raise reporters.without_number(report)
             raise self._no_number(started, adapter)
+        end |= keep_data(report, metrics, request)
         yield {**report.done(metrics), **end, **self.seeds.at_end()}
 
     def _start(

@@ -37,6 +37,7 @@ from ..libraries import library_versions, may_use_numpy
 from ..messages import Description, Request, Response
 from ..protocol import PRINTED, Unusable, Values, doubt, is_own_file
 from ..reading.attributes import named_attributes
+from ..reading.kept_data import keep_data
 from ..reading.report import Report, listed, number_of
 from ..reading.text import ResultFile, read_printed
 
@@ -107,7 +108,8 @@ class PythonScript:
             atexit._run_exitfuncs()  # noqa: SLF001
         flush_files()
         reporters = self._reporters(request)  # only now, to share the script's imports
-        metrics = report.flatten(named_attributes(module, collect["attributes"]), has_series=True)
+        named = named_attributes(module, collect["attributes"])
+        metrics = report.flatten(named, has_series=True, has_data=True)
         if file is not None:
             metrics.update(report.flatten(file.read(report), has_series=True))
         elif not (metrics or reporters) or collect["patterns"]:
@@ -124,6 +126,7 @@ class PythonScript:
         if reporters:
             reporters.call(module)
             metrics = reporters.added_to(metrics, report, list(report.categories), is_call=True)
+            reporters.keep_tables(report)
             if not (metrics or report.counters.at_end):
                 raise reporters.without_number(report)
         elif not metrics and file is None:
@@ -142,8 +145,9 @@ class PythonScript:
                 "results: collect.attributes=[VARIABLE,...] or collect.file=results.csv. To call one of "
                 "its functions or classes, use --model FILE.py:NAME"
             )
+        end |= keep_data(report, metrics, request)
         if request["task"] == "short_run":
-            yield {"done": True, "found": dict.fromkeys(metrics)}
+            yield end | {"done": True, "found": dict.fromkeys(metrics)}
             return
         yield report.done(metrics) | end | {"source": source} | self.seeds.at_end()
 

@@ -11,6 +11,7 @@ Terms
 - A *metric* is a number with a name. A nested value gets a dotted name, such as `wait.mean`.
 - A *series* is a list of numbers from a model that runs in one call. Its last value is the metric.
 - A *table* has columns of any type, such as a row for each agent and step.
+- *Data* are the other arrays, dictionaries and lists, such as a grid.
 - A *collection* is one call of `collect()` on Mesa's DataCollector.
 
 The order of events
@@ -25,8 +26,9 @@ The order of events
    enums go to `categories`, and `counters` notes the dictionaries whose missing keys are zeros.
 3. At the end of the run, the tables are put together. `agent_tables` builds those of collectors and
    agents, from the notes that `collections_log` and `collected_agents` have taken. `kept_tables`
-   finds those in other values and applies the limits, and `columns` encodes them.
-4. `Report.done` makes the last response. A warning names the values that were not kept.
+   finds those in other values and applies the limits, and `columns` encodes them. `kept_data` makes
+   further tables of the data, or has `arrays` write them to files.
+4. `Report.done` makes the last response. A warning names the objects that were not kept.
 
 For example, a function returns `{"wait": {"mean": 2}, "queue": [1, 3], "city": "Rome"}`. The run
 has the metrics `wait.mean` = 2 and `queue` = 3, the series `queue`, and the category `city`.

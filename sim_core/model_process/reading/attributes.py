@@ -135,10 +135,10 @@ def agents_in_arrays(values: Values, earlier: Sequence[str]) -> Block | None:
     return Block(list(range(n)), [None] * n, columns)
 
 
-def attributes_as_tables(model: Any, names: Sequence[str]) -> Iterator[tuple[str, Table]]:
-    """Yield the attributes that are tables, and the other lists and grids as one row."""
+def attributes_as_tables(values: Values) -> Iterator[tuple[str, Table]]:
+    """Yield the attributes that are tables, and the other lists as one row."""
     cells = {}
-    for name, value in named_attributes(model, names).items():
+    for name, value in values.items():
         if tables := list(tables_in(value, (name,))):
             yield from tables
         elif isinstance(value, (list, tuple)) or dimensions_of(value):

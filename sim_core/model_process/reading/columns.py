@@ -188,7 +188,7 @@ class Encoder:
         if len(forms) == 1 and None not in forms:
             items = sys.modules["numpy"].concatenate(values)
         else:
-            items = list(chain.from_iterable(map(_in_order, values)))
+            items = list(chain.from_iterable(map(in_order, values)))
         lengths = self._packed(array("q", map(len, values)))
         return {"type": "list", "lengths": lengths, "items": self.encode(items, depth + 1)}
 
@@ -252,6 +252,22 @@ def _n_items(value: Any) -> int:
     return (len(value) or 1) if type(value) in (list, tuple, dict, set) else 1
 
 
+def fits_a_column(values: Sequence[Any], depth: int = 0) -> bool:
+    """Return whether values are data, and not objects that a column could hold only as text.
+
+    Of the lists and records among them, the first is taken for typical.
+    """
+    types = set(map(type, values))
+    if any(_kind_of(each) == "other" and each.__name__ not in CONVERTED for each in types):
+        return False
+    first = _plain(next(iter(values), None))
+    kind = _kind_of(type(first))
+    if kind not in ("list", "record") or depth == MAX_DEPTH:
+        return True
+    parts = list(first) if kind == "list" else [part for _, part in _fields(first)]
+    return fits_a_column(parts, depth + 1)
+
+
 def as_text(value: Any) -> str:
     """Return a value as a text that is the same in every process."""
     if isinstance(value, str):
@@ -265,7 +281,7 @@ def as_text(value: Any) -> str:
     elif type(value).__name__ == "ndarray":  # its own text leaves out the middle
         text = ADDRESS.sub("", str(value.tolist()))
     else:
-        text = ADDRESS.sub("", str(_in_order(value)))
+        text = ADDRESS.sub("", str(in_order(value)))
     return text.encode(errors="replace").decode()
 
 
@@ -294,7 +310,8 @@ def _fields(value: Any) -> Any:
     return value.items()
 
 
-def _in_order(items: Any) -> Any:
+def in_order(items: Any) -> Any:
+    """Return a set as a sorted list, and other items as they are."""
     if not isinstance(items, (set, frozenset)):
         return items
     return sorted(

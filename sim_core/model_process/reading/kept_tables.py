@@ -123,19 +123,32 @@ def _keep(report: Report, name: str, table: Table) -> None:
     if len(set(map(len, table.columns.values()))) != 1:
         report.warn(RAGGED | {"subjects": [name]})
         return
+    record, texts = encoded(table)
+    if record["bytes"] > room_in(report) or len(report.records) >= MAX_TABLES:
+        report.warn(TOO_LARGE | {"subjects": [name]})
+        return
+    add(report, name, record, texts)
+
+
+def encoded(table: Table) -> tuple[Values, list[str]]:
+    """Return a table as a response has it, and the columns whose values have become text."""
     encoders = {key: Encoder() for key in table.columns}
     columns = {as_text(key): encoders[key].encode(each) for key, each in table.columns.items()}
     size = sum(each.n_bytes for each in encoders.values())
-    room = MAX_TABLE_BYTES - sum(each["bytes"] for each in report.records.values())
-    if size > room or len(report.records) >= MAX_TABLES:
-        report.warn(TOO_LARGE | {"subjects": [name]})
-        return
     step = table.last_step if type(table.last_step) in SCALARS else float(table.last_step)
+    texts = [key for key, each in encoders.items() if each.has_made_text and key != "agent"]
+    return {"columns": columns, "last_step": step, "bytes": size}, texts
+
+
+def room_in(report: Report) -> int:
+    """Return the bytes that further tables of a run may take."""
+    return MAX_TABLE_BYTES - sum(int(each["bytes"]) for each in report.records.values())
+
+
+def add(report: Report, name: str, record: Values, texts: list[str]) -> None:
+    """Add what `encoded` has returned, under a name that is still free."""
     while name in report.records:
         name += "_"
-    report.records[name] = {"columns": columns, "last_step": step, "bytes": size}
-    texts = [
-        f"{name}.{key}" for key, each in encoders.items() if each.has_made_text and key != "agent"
-    ]
+    report.records[name] = record
     if texts:
-        report.warn(AS_TEXT | {"subjects": texts})
+        report.warn(AS_TEXT | {"subjects": [f"{name}.{key}" for key in texts]})

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from typing import Any
 
@@ -16,7 +17,8 @@ CONTENTS = {
     "_scenario_defaults": "its parameters",
     "_user_step": "whether it collects before or after its work",
 }
-ADVICE = "Upgrade quorumlab, or use --python with an environment that has Mesa 3.5."
+NEWEST = (3, 5)
+"""The newest version of Mesa that is known to have all these names."""
 
 
 def private(owner: Any, name: str, label: str) -> Any:
@@ -26,7 +28,7 @@ def private(owner: Any, name: str, label: str) -> Any:
         Unusable: this version of Mesa does not have it.
     """
     if not hasattr(owner, name):
-        raise Unusable(f"{_missing(name, label)}. {ADVICE}")
+        raise Unusable(f"{_missing(name, label)}. {_advice()}")
     return getattr(owner, name)
 
 
@@ -40,7 +42,7 @@ def expect_model_in_its_module(mesa: Any) -> None:
     if is_library and hasattr(mesa, "Model") and mesa.Model.__module__ != "mesa.model":
         raise Unusable(
             f"In Mesa {mesa.__version__}, `Model` is not in `mesa.model`, "
-            f"so quorumlab cannot give it a seed. {ADVICE}"
+            f"so quorumlab cannot give it a seed. {_advice()}"
         )
 
 
@@ -51,7 +53,7 @@ def expect_records(collectors: Values, report: Report) -> None:
             name = f"_{kind}_records"
             if getattr(collector, f"{kind}_reporters", None) and not hasattr(collector, name):
                 report.warn(
-                    doubt("mesa-name-missing", _missing(name, "{subject}"), [label], ADVICE)
+                    doubt("mesa-name-missing", _missing(name, "{subject}"), [label], _advice())
                 )
 
 
@@ -68,9 +70,22 @@ def hides_own_step(model: Any) -> bool:
 
 def step_is_hidden(label: str) -> Unusable:
     """Return the error for a collector of such a model."""
-    return Unusable(f"{_missing('_user_step', f'the model of {label}')}. {ADVICE}")
+    return Unusable(f"{_missing('_user_step', f'the model of {label}')}. {_advice()}")
+
+
+def _version() -> str:
+    return str(getattr(sys.modules.get("mesa"), "__version__", "of this version"))
+
+
+def _advice() -> str:
+    """Say which side to upgrade. No release of quorumlab will help with a Mesa that is too old."""
+    numbers = tuple(map(int, re.findall(r"\d+", _version())[:2]))
+    outdated = "Mesa" if numbers and numbers < NEWEST else "quorumlab"
+    newest = ".".join(map(str, NEWEST))
+    return f"Upgrade {outdated}, or use --python with an environment that has Mesa {newest}."
 
 
 def _missing(name: str, label: str) -> str:
-    version = getattr(sys.modules.get("mesa"), "__version__", "of this version")
-    return f"In Mesa {version}, {label} has no `{name}`, so quorumlab cannot read {CONTENTS[name]}"
+    return (
+        f"In Mesa {_version()}, {label} has no `{name}`, so quorumlab cannot read {CONTENTS[name]}"
+    )

@@ -4,8 +4,8 @@ Each run has one `Report`. `Report.flatten` takes a value apart: dictionaries, d
 tuples and labelled objects of pandas give dotted names, and a list of records gives a series for
 each field. A value without a name is called `result`. `None` is an undefined number, and a text
 such as "500 ms" is a number with a unit. Anything else is noted in `dropped`, and `Report.done`
-warns of it unless it is kept in another way: in a table, as a category, or as counts of agents
-(`categories.py`). A member of an `IntEnum` is both a number and a category.
+warns of it unless it is kept in another way: in a table, as data (`kept_data.py`), as a category, or as
+counts of agents (`categories.py`). A member of an `IntEnum` is both a number and a category.
 
 A `Counter` of integers is a dictionary whose missing keys are zeros (`counters.py`).
 
@@ -48,6 +48,16 @@ class Summary(dict):  # type: ignore[type-arg]
         super().__init__(numbers)
         self.counts = counts
         """The number of agents in each state."""
+
+
+class Column(list):  # type: ignore[type-arg]
+    """The values of one field in a list of records."""
+
+
+class _Other(NamedTuple):
+    """A part that is neither a number nor a list of numbers."""
+
+    value: Any
 
 
 class _Counted(NamedTuple):
@@ -140,6 +150,8 @@ class Report:
     def __init__(self) -> None:
         self.series: dict[str, list[float]] = {}
         self.dropped: set[str] = set()
+        self.data: Values = {}
+        """The values of those dropped names that may be stored, as of the present step."""
         self.warnings: list[Values | str] = []
         """Those from the checkpoint of an earlier release are sentences."""
         self.tables: dict[str, str] = {}
@@ -158,6 +170,9 @@ class Report:
         self.step: int | None = None
         """The step that is being read, counted from 0. None at the end, and after a call."""
 
+    def __getstate__(self) -> Values:
+        return vars(self) | {"data": {}}  # a resumed run repeats a step, which gives them again
+
     def __setstate__(self, state: Values) -> None:
         vars(self).update(vars(Report()), **state)  # an older checkpoint has fewer attributes
 
@@ -166,8 +181,9 @@ class Report:
         return metrics.keys() <= self.units.keys()
 
     def begin_step(self) -> None:
-        """Forget the categories and counts of the previous step."""
+        """Forget the categories, data and counts of the previous step."""
         self.categories = {}
+        self.data = {}
         if self.counts is not None:
             self.counts.present = {}
 
@@ -183,8 +199,10 @@ class Report:
         if warning not in self.warnings:
             self.warnings.append(warning)
 
-    def flatten(self, value: Any, *, has_series: bool = False) -> Values:
+    def flatten(self, value: Any, *, has_series: bool = False, has_data: bool = False) -> Values:
         """Return the numbers in a value by name. A series is kept, and gives its last value.
+
+        With `has_data`, the other parts are noted in `data`. Collectors and files keep theirs anyway.
 
         Raises:
             Unusable: two values have the same name.
@@ -208,14 +226,25 @@ class Report:
             elif isinstance(found, Summary):
                 if self.counts is not None:
                     self.counts.note(name, found.counts)
-            elif found is not None and has_series:
+            elif isinstance(found, list) and has_series:
                 if found and isinstance(found[-1], Quantity):
                     self.units[name] = found[-1].unit
                 self.series[name] = list(map(float, found)) or [math.nan]
                 metrics[name] = self.series[name][-1]
             else:
-                self.dropped.add(name)
+                self._drop(name, found, has_data=has_data)
         return dict(sorted(metrics.items(), key=lambda item: item[0] in self.series))
+
+    def _drop(self, name: str, found: _Other | list[float] | None, *, has_data: bool) -> None:
+        self.dropped.add(name)
+        if has_data and found is not None:
+            self.data[name] = found.value if isinstance(found, _Other) else found
+
+    def has_table_with(self, name: str) -> bool:
+        """Return whether a name leads through the name of a table, or of one of its columns."""
+        kept = [f".{k}." for table, each in self.records.items() for k in (table, *each["columns"])]
+        kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
+        return any(each in f".{name}." for each in kept)
 
     def _note_counter(self, name: str, found: _Counted, *, has_series: bool) -> None:
         if found.length is not None and not has_series:
@@ -251,12 +280,10 @@ class Report:
         Raises:
             Unusable: a series comes from printed text whose beginning was not read.
         """
-        kept = [f".{k}." for name, each in self.records.items() for k in (name, *each["columns"])]
-        kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
-        lost = (name for name in self.dropped if not any(each in f".{name}." for each in kept))
+        lost = (name for name in self.dropped if not self.has_table_with(name))
         states = self.counts.states if self.counts is not None else {}
         if dropped := sorted(set(lost) - {*metrics, *self.categories, *states}):
-            text = "Not kept, because they are not numbers or too many: {subjects}."
+            text = "Not kept, because they are not numbers, short strings, tables or arrays: {subjects}."
             self.warn(doubt("not-kept", text, dropped))
         if long := [name for name, values in self.series.items() if len(values) > 1]:
             if OUTPUT_CUT in self.warnings:
@@ -297,7 +324,7 @@ def is_plain_dict(values: Any) -> bool:
 
 
 def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
-    """Yield each part's path with a number, a list of numbers, or None if it is neither.
+    """Yield each part's path with a number, a list of numbers, or `_Other` if it is neither.
 
     Before that, a category also yields its name, and a `Summary` yields itself. A counter yields
     `_Counted` after its parts.
@@ -311,14 +338,14 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
         if not value:
             yield path, None
     if number is not None or len(path) > MAX_DEPTH:
-        yield path, number
+        yield path, _Other(value) if number is None else number
         return
     fields = list(value.items()) if not path and _is_tally(value) else fields_of(value)
     items = None
     if fields is None:
         items = _items(value)
         if items is None or len(items) > MAX_SERIES:
-            yield path, None
+            yield path, _Other(value)
             return
         numbers: list[Any] = [_reported_number(item) for item in items]
         if None not in numbers:
@@ -328,7 +355,7 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
             return
         fields = _columns(items)
     if fields is None or (path and len(fields) > MAX_NESTED):
-        yield path, None
+        yield path, _Other(value)
         return
     leaves = _leaves_of_fields(fields, path)
     if all(map(_has_type_of_counter, items or [value])):
@@ -415,7 +442,7 @@ def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
         return None  # records with names of their own would fill a huge table
     are_counters = all(map(is_counter, records))
     pairs = [(row, _zero_of(each) if are_counters else None) for row, each in zip(rows, records)]
-    return [(name, [row.get(name, missing) for row, missing in pairs]) for name in names]
+    return [(name, Column(row.get(name, missing) for row, missing in pairs)) for name in names]
 
 
 def _zero_of(counter: Any) -> Any:

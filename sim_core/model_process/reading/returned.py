@@ -86,13 +86,14 @@ def metrics_of(
             tables_in(value), tables_in(named), _held_tables(holder, members, every, report)
         ),
     )
-    metrics = report.flatten(named, has_series=True) if attributes else {}
-    metrics.update(report.flatten(value, has_series=True))
+    metrics = report.flatten(named, has_series=True, has_data=True) if attributes else {}
+    metrics.update(report.flatten(value, has_series=True, has_data=True))
     is_chosen = bool(attributes and metrics)
     for each in (value, model):
         if not is_chosen and report.are_texts(metrics) and _has_attributes(each):
             held = _held_by(each, parameters, report, has_reporters=has_reporters)
-            metrics = report.flatten(held, has_series=True) | metrics
+            has_data = not collectors_of(each) or callable(_metrics_method(each))
+            metrics = report.flatten(held, has_series=True, has_data=has_data) | metrics
     if _has_attributes(value):
         report.dropped.discard("result")
     return metrics

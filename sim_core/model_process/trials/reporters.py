@@ -42,6 +42,9 @@ def take_steps(
         if change is not None and stepper.length == change.step:
             change.make(stepper)
         digest.update(repr(stepper.own_step()).encode())
+        if stepper.is_due:
+            reporters.call(stepper.model, step=stepper.length)
+    if stepper.length and not stepper.is_due:
         reporters.call(stepper.model, step=stepper.length)
     return digest.hexdigest()
 

@@ -23,6 +23,7 @@ from quorumlab.sim_core.runs.records.stored import (
     EMPTY,
     FINAL_AGENTS,
     Description,
+    arrays_of,
     descriptions,
     table_file,
 )
@@ -84,6 +85,12 @@ class RunTables:
                 self.lacking.append(run)
         if self.empty and not self.parts:
             raise UserError(f"the table {shown(name)} is empty in all runs", subjects=(name,))
+        if not self.parts and any(name in arrays_of(run.details) for run in self.lacking):
+            raise UserError(
+                f"{shown(name)} is an array, and no table",
+                subjects=(name,),
+                advice=f"Read it with results.arrays({name!r})",
+            )
         if not self.parts:
             raise UserError(
                 f"no finished run has the table {shown(name)}. They have: {listed(table_names(self.lacking)) or 'none'}",

@@ -10,14 +10,18 @@ ledger, because private tables would then travel with each copy of the ledger's 
 
 from __future__ import annotations
 
+import io
 import sqlite3
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 from quorumlab.sim_core.system.machine.paths import sqlite_uri
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
 
 DATABASE = "small.db"
 MAX_BYTES = 2**17
@@ -132,6 +136,23 @@ class StoredFile(NamedTuple):
 
         content = self._small()
         return self.path if content is None else pa.BufferReader(content)
+
+    def read_array(self, *, is_mapped: bool = False) -> NDArray[Any]:
+        """Return the array in a file `.npy`. If it `is_mapped`, it is read only as it is used.
+
+        Raises:
+            OSError: the file is missing.
+            ValueError: it is damaged, or holds pickles.
+            EOFError: it is empty.
+        """
+        import numpy as np
+
+        content = self._small()
+        source = self.path if content is None else io.BytesIO(content)
+        # With "c", a change of the array does not reach the file.
+        mode: Literal["c"] | None = "c" if is_mapped and content is None else None
+        array: NDArray[Any] = np.load(source, mode, allow_pickle=False)
+        return array
 
     def _small(self) -> bytes | None:
         if self.path.is_file():

@@ -8,6 +8,9 @@ and the hash in the details of the run's result (`stored`). `checks` compares th
 
 For example, a Mesa model with agent reporters gives each run the file `tables/agents.parquet`.
 
+An array is a file such as `arrays/grid.npy`, which the model's process writes. It is stored, checked and
+restored like a table.
+
 The hash of a table is not part of the run's hash chain, because that would change the heads of runs
 from earlier releases.
 """

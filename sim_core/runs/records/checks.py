@@ -1,39 +1,41 @@
-"""Compare the tables of a run with the hashes in the ledger."""
+"""Compare the tables and arrays of a run with the hashes in the ledger."""
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.runs.files.small_files import StoredFile
-from quorumlab.sim_core.runs.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import Fingerprint, arrays_of, fingerprints
 from quorumlab.sim_core.text.messages import shortened
 
 PARQUET_END = b"PAR1"
 
 
 def damaged_tables(folder: Path, details: Mapping[str, Any]) -> dict[str, str]:
-    """Return the problem of each damaged table in the folder of a result, by name."""
-    stored = descriptions(details)
-    problems = {
-        name: _damage(StoredFile(folder, table_file(name, stored)), description.sha256)
-        for name, description in stored.items()
-    }
+    """Return the problem of each damaged table or array in the folder of a result, by name."""
+    problems = {name: _damage(folder, each) for name, each in fingerprints(details).items()}
     return {name: problem for name, problem in problems.items() if problem}
 
 
 def lost_tables(folder: Path, details: Mapping[str, Any]) -> list[str]:
-    """Return the tables of a run that are missing or truncated. Faster than `damaged_tables`."""
-    stored = descriptions(details)
+    """Return the tables and arrays that are missing or truncated. Faster than `damaged_tables`."""
+    sizes = {name: array.n_bytes for name, array in arrays_of(details).items()}
     return [
-        name for name in stored if not _is_complete(StoredFile(folder, table_file(name, stored)))
+        name
+        for name, each in fingerprints(details).items()
+        if not _is_complete(StoredFile(folder, each.file), sizes.get(name))
     ]
 
 
-def _is_complete(stored: StoredFile) -> bool:
+def _is_complete(stored: StoredFile, size_of_array: int | None) -> bool:
     if not (file := stored.path).is_file():
         return stored.exists()
+    if size_of_array is not None:
+        return file.stat().st_size == size_of_array
     if (size := file.stat().st_size) <= len(PARQUET_END):
         return False
     with file.open("rb") as opened:
@@ -41,18 +43,25 @@ def _is_complete(stored: StoredFile) -> bool:
         return opened.read() == PARQUET_END
 
 
-def _damage(file: StoredFile, sha256: str) -> str:
+def _damage(folder: Path, stored: Fingerprint) -> str:
     import pyarrow as pa  # slow, and most runs have no tables
     import pyarrow.parquet as pq
 
     from quorumlab.sim_core.runs.records.arrow import table_hash
 
+    file = StoredFile(folder, stored.file)
     if not file.exists():
         return "is missing"
     try:
-        return "" if table_hash(pq.ParquetFile(file.source()).read()) == sha256 else "has changed"
+        if stored.kind == "table":
+            found = table_hash(pq.ParquetFile(file.source()).read())
+        elif file.path.is_file():
+            found = sha256_of_file(file.path)
+        else:
+            found = hashlib.sha256(file.read_bytes()).hexdigest()
     except (OSError, ValueError, pa.ArrowException) as error:
         return f"cannot be read: {shortened(str(error))}"
+    return "" if found == stored.sha256 else "has changed"
 
 
 def differing_columns(stored: Path | BinaryIO, repeated: bytes) -> list[str]:
@@ -70,8 +79,8 @@ def differing_columns(stored: Path | BinaryIO, repeated: bytes) -> list[str]:
 
 
 def differing_tables(stored: Mapping[str, Any], repeated: Mapping[str, Any]) -> list[str]:
-    """Return the tables in a run's details that its repetition did not reproduce."""
-    hashes = {name: table.sha256 for name, table in descriptions(repeated).items()}
+    """Return the tables and arrays in a run's details that its repetition did not reproduce."""
+    hashes = {name: table.sha256 for name, table in fingerprints(repeated).items()}
     return [
-        name for name, table in descriptions(stored).items() if hashes.get(name) != table.sha256
+        name for name, table in fingerprints(stored).items() if hashes.get(name) != table.sha256
     ]

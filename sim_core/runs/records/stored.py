@@ -1,4 +1,4 @@
-"""The ledger's descriptions of a run's tables, and the paths of their files.
+"""The ledger's descriptions of a run's tables and arrays, and the paths of their files.
 
 This module is quick to import.
 """
@@ -6,12 +6,14 @@ This module is quick to import.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from quorumlab.sim_core.text.escaping import for_file
 
 TABLES = "tables"
 """The key of the tables in a run's details, and their folder among the files of a run or an experiment."""
+ARRAYS = "arrays"
+"""The key of the arrays in a run's details, and their folder among its files."""
 EMPTY = "empty_tables"
 """The key under which the details name the tables without columns. These have no file."""
 LAST_COLLECTED = "last_collected"
@@ -34,6 +36,22 @@ class Description(NamedTuple):
     """The step of the last collection, or None for a table without steps."""
 
 
+class ArrayDescription(NamedTuple):
+    """An array of a run, in the ledger. The hash and the size are those of its file."""
+
+    shape: list[int]
+    sha256: str
+    n_bytes: int
+
+
+class Fingerprint(NamedTuple):
+    """The file of a table or an array among those of its run, and the hash that the ledger has."""
+
+    kind: Literal["table", "array"]
+    file: str
+    sha256: str
+
+
 def descriptions(details: Mapping[str, Any]) -> dict[str, Description]:
     """Return the tables in a run's details, by name. A plug-in may use that key for something else."""
     tables = details.get(TABLES)
@@ -47,3 +65,31 @@ def descriptions(details: Mapping[str, Any]) -> dict[str, Description]:
 def table_file(name: str, names: Iterable[str]) -> str:
     """Return the file of a table among those of its run, given the names of all its tables."""
     return f"{TABLES}/{for_file(name, names)}.parquet"
+
+
+def arrays_of(details: Mapping[str, Any]) -> dict[str, ArrayDescription]:
+    """Return the arrays in a run's details, by name. A plug-in may use that key for something else."""
+    arrays = details.get(ARRAYS)
+    return {
+        name: ArrayDescription(**fields)
+        for name, fields in (arrays.items() if isinstance(arrays, dict) else ())
+        if isinstance(fields, dict) and fields.keys() == set(ArrayDescription._fields)
+    }
+
+
+def array_file(name: str, names: Iterable[str]) -> str:
+    """Return the file of an array among those of its run, given the names of all its arrays."""
+    return f"{ARRAYS}/{for_file(name, names)}.npy"
+
+
+def fingerprints(details: Mapping[str, Any]) -> dict[str, Fingerprint]:
+    """Return the tables and arrays in a run's details. No two of them have the same name."""
+    tables = descriptions(details)
+    arrays = arrays_of(details)
+    return {
+        name: Fingerprint("table", table_file(name, tables), table.sha256)
+        for name, table in tables.items()
+    } | {
+        name: Fingerprint("array", array_file(name, arrays), array.sha256)
+        for name, array in arrays.items()
+    }

@@ -147,6 +147,7 @@ def prepared_request(
         "steps": steps_to_request(settings, binding),
         "is_open": settings.simulation.steps == OPEN,
         "collect": vars(settings.collect),
+        "is_earlier": not settings.stamp,
         "isolation": settings.isolation,
         "saves": False,
         "checkpoint_every": None,

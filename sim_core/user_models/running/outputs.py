@@ -25,6 +25,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
 from quorumlab.sim_core.model_process.protocol import is_own_file
@@ -33,7 +34,8 @@ from quorumlab.sim_core.model_process.startup._quorumlab_use import (
     PATH,
     TREE,
 )
-from quorumlab.sim_core.runs.records.stored import table_file
+from quorumlab.sim_core.runs.files import small_files
+from quorumlab.sim_core.runs.records.stored import ArrayDescription, array_file, table_file
 from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.paths import relative_name
@@ -104,6 +106,25 @@ class Collected:
             else:
                 write_whole(aside / file, content)
                 self.large_files[file] = FilePlace(aside / file)
+        return described
+
+    def add_arrays(self, arrays: Mapping[str, Any], aside: Path) -> dict[str, Any]:
+        """Take the files of the run's arrays, and return what the ledger keeps of them.
+
+        All but the smallest are sent in parts, so that a batch of runs does not fill the driver's memory.
+        """
+        described = {}
+        for name, array in arrays.items():
+            path = Path(array["file"])
+            file = array_file(name, arrays)
+            size = path.stat().st_size
+            described[name] = ArrayDescription(array["shape"], sha256_of_file(path), size)._asdict()
+            if size <= small_files.MAX_BYTES:
+                self.files[file] = path.read_bytes()
+                path.unlink()
+            else:
+                (aside / file).parent.mkdir(exist_ok=True)
+                self.large_files[file] = FilePlace(path.replace(aside / file))
         return described
 
 

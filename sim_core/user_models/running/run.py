@@ -380,10 +380,13 @@ class ExternalRun(SeparateProcess):
         if printed := self._loaded.answering.printed(MAX_PRINTED_BYTES):
             collected.files[PRINTED] = printed
         collected.add_tables(done["tables"])
+        aside = self._loaded.checkout.own_folder
+        if arrays := done.get("arrays"):
+            details["arrays"] = collected.add_arrays(arrays, aside)
         if records := done.pop("records", None):
-            aside = self._loaded.checkout.own_folder
             details["tables"] = collected.add_records(records, self._replicate.number, aside)
-            if conditions := tables_of_conditions(records, done.get("series", {})):
+            returned = {k: v for k, v in records.items() if k not in done.get("data_bytes", ())}
+            if conditions := tables_of_conditions(returned, done.get("series", {})):
                 details["tables_of_conditions"] = conditions
         if earlier := done.get("last_collected"):
             details["last_collected"] = {

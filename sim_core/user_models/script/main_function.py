@@ -28,16 +28,16 @@ from dataclasses import dataclass
 from quorumlab.sim_core.model_process.calling.arguments import EMPTY, converted
 from quorumlab.sim_core.model_process.calling.intervention import assignments
 from quorumlab.sim_core.model_process.calling.seeds import PLAIN
+from quorumlab.sim_core.model_process.calling.stopping import period_of_stop
 from quorumlab.sim_core.model_process.generators import derived_seed
 from quorumlab.sim_core.model_process.kinds.commands import command_of
 from quorumlab.sim_core.model_process.kinds.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.model_process.messages import Request
-from quorumlab.sim_core.model_process.protocol import END_FLAGS, RETURNED, Values
+from quorumlab.sim_core.model_process.protocol import END_FLAGS, LAST_ONLY, RETURNED, Values
 from quorumlab.sim_core.model_process.seed_calls import WATCHED
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import binding_of
-from quorumlab.sim_core.user_models.settings.binding import Binding
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 
 Lines = Iterator[str]
@@ -308,9 +308,7 @@ class MainFunction:
         if self.settings.collect.attributes:
             reads += self._read_named()
             places.append("named")
-        reads += self._call_reporters("model")
-        going_on = _going_on(binding_of(self.settings))
-        yield from self._loop(going_on, [step, *reads], places)
+        yield from self._loop_with_reporters(self._going_on(), [step, *reads], places)
         yield "if step == 0:"  # the model was at its end from the start, so nothing was read
         yield from _indented(reads)
         yield from self._report(places, "step")
@@ -324,11 +322,10 @@ class MainFunction:
             places.append("named")
         if "mesa" in self.loaded.description["libraries"] and binding.source in (None, "recorder"):
             places.append("*recorded(model)")
-        reads += self._call_reporters("model")
         places += ["count_of(model)", "model"]
         yield "result, earlier = None, {}"
         lines = [NOTE_PROGRESS, f"result = {step}", *reads]
-        yield from self._loop(_going_on(binding), lines, places)
+        yield from self._loop_with_reporters(self._going_on(), lines, places)
         if reads:
             yield "if step == 0:"
             yield from _indented(reads)
@@ -357,15 +354,48 @@ class MainFunction:
         yield f"model = {self.spelled['call']}"
         yield "model.sim_setup()"
         places = ["logged(model)", *self._attributes("model")]
-        reads = self._call_reporters("model")
-        yield from self._loop(" and model.running", ["model.sim_step()", *reads], places)
-        if reads:
-            yield "if step == 0:"
-            yield from _indented(reads)
+        yield from self._loop_with_reporters(" and model.running", ["model.sim_step()"], places)
         yield "model.end()"
         yield from self._report(["model.reporters", *places], "step")
 
     # The loop of steps
+
+    @property
+    def _period(self) -> int:
+        """The steps from one call of the reporters to the next, or `LAST_ONLY`."""
+        return 1 if self.request["is_earlier"] else self.settings.collect.every or 1
+
+    def _going_on(self) -> str:
+        """Return what the model's flags add to the condition of the loop."""
+        binding = binding_of(self.settings)
+        condition = _by_stop_when(binding.stop_when)
+        if "stop_when" in binding.guessed:
+            flags = f" and not has_flag(model, {END_FLAGS!r})"
+            return condition if binding.max_steps is None else condition + flags
+        period = period_of_stop(binding.stop_when, self._period)
+        if period == 1 or not condition:
+            return condition
+        return f" and (step % {period} or {condition.removeprefix(' and ')})"
+
+    def _loop_with_reporters(self, going_on: str, lines: list[str], places: list[str]) -> Lines:
+        """Yield a loop that calls the reporters when they are due, and a call at its end if none was."""
+        calls = self._call_reporters("model")
+        period = self._period
+        if not calls:
+            yield from self._loop(going_on, lines, places)
+        elif period == LAST_ONLY:
+            yield "reported = {}"
+            yield from self._loop(going_on, lines, places)
+            yield from calls
+        elif period == 1:
+            yield from self._loop(going_on, [*lines, *calls], places)
+            yield "if step == 0:"
+            yield from _indented(calls)
+        else:
+            when_due = ["reported = {}", f"if (step + 1) % {period} == 0:", *_indented(calls)]
+            yield from self._loop(going_on, [*lines, *when_due], places)
+            yield f"if step == 0 or step % {period}:"
+            yield from _indented(calls)
 
     def _loop(self, going_on: str, lines: list[str], places: list[str]) -> Lines:
         """Yield a loop around the `lines` of one step. `going_on` is appended to its condition."""
@@ -467,14 +497,6 @@ def _seeding(seeds: dict[str, int]) -> Lines:
     for name, seed in seeds.items():
         for line in SEEDING[name]:
             yield line.format(seed=seed, second=derived_seed(seed, "random"))
-
-
-def _going_on(binding: Binding) -> str:
-    """Return what the model's flags add to the condition of the loop."""
-    condition = _by_stop_when(binding.stop_when)
-    if binding.max_steps is None or "stop_when" not in binding.guessed:
-        return condition
-    return f"{condition} and not has_flag(model, {END_FLAGS!r})"
 
 
 def _by_stop_when(stop_when: str | None) -> str:

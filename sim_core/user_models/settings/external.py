@@ -121,7 +121,12 @@ class CollectSection(Frozen):
     every: Added[Annotated[int, AfterValidator(_as_period)] | None] = None
     """With a number N, the tables `agents` and `model` keep every Nth collection and the last one.
     With -1, they keep only the last collection. By default, `agents` keeps the last collection, and
-    `model` keeps all."""
+    `model` keeps all. Reporters are called only after every Nth step and at the end, and your
+    `stop_when` is read only after every Nth step."""
+    keep: Added[Texts | None] = None
+    """The arrays and large dictionaries that each run stores, such as `[grid]`, or `[]` for none. By
+    default, runs store all of them, and quorumlab refuses an experiment if its trial shows that they
+    would take over 1 GB."""
 
 
 class ResourcesSection(Frozen):

@@ -165,12 +165,12 @@ def test_small_file_of_a_huge_table_is_refused(capped: Call, tmp_path: Path, kin
 
 
 @pytest.mark.nightly
-def test_records_with_names_of_their_own_are_dropped(capped: Call, tmp_path: Path) -> None:
+def test_records_with_names_of_their_own_fit_into_memory(capped: Call, tmp_path: Path) -> None:
     result = "{'wait': 2.5, 'events': [{f'agent {n}': n} for n in range(100_000)]}"
     (tmp_path / "m.py").write_text(f"def log(seed):\n    return {result}\n")
     done = capped(*RUN, "--model", "m.py:log", "limits.memory_mb=500", "check_seed=false")
     assert done.code == 0, done.err
-    assert "too many: events" in " ".join((done.out + done.err).split())
+    assert "Not kept" not in done.out + done.err
 
 
 @pytest.mark.nightly

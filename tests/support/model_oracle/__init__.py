@@ -8,5 +8,5 @@ what `through_quorumlab` leaves with what `by_hand` leaves. It knows only what a
 Every fourth seed also has a study of `interventions`, every fifth a model with `nested_seeds`, every
 fifth one with `fixed_seeds` in its code, and every fifth one with `views` of arrays. Every seventh has `leftovers`, which must neither reach the next
 run nor be lost by a checkpoint. They get `isolation=reimport`, unless the option `--isolation` gives
-another setting to them and to the stories.
+another setting to them and to the stories. Every tenth has `returned_arrays`.
 """

@@ -18,6 +18,7 @@ from tests.support.model_oracle import (
     judging,
     leftovers,
     nested_seeds,
+    returned_arrays,
     trees,
     variables,
     views,
@@ -31,7 +32,17 @@ from tests.support.model_oracle.projects import build
 from tests.support.model_oracle.sources import sources
 from tests.support.model_oracle.through_quorumlab import Commands
 
-PARTS = ("stories", "interventions", "seeds", "fixed", "views", "leftovers", "variables", "scripts")
+PARTS = (
+    "stories",
+    "interventions",
+    "seeds",
+    "fixed",
+    "views",
+    "leftovers",
+    "variables",
+    "scripts",
+    "arrays",
+)
 """Without the stories, the others are drawn for every seed."""
 MAX_SHOWN = 2
 """Differences that are shown for each rule."""
@@ -72,6 +83,7 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
                 ("variables", variables, 1),
                 ("fixed", fixed_seeds, 2),
                 ("scripts", guarded, 1),
+                ("arrays", returned_arrays, 9),
             ):
                 if part in parts and (seed % drawn.ONE_IN == remainder or "stories" not in parts):
                     differences += drawn.differences(seed, folder / part / "project")

@@ -27,7 +27,7 @@ from quorumlab.sim_core.model_interface.registry import ABSENT
 from quorumlab.sim_core.model_interface.rules import CHAIN
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.records.checks import damaged_tables
-from quorumlab.sim_core.runs.records.stored import descriptions
+from quorumlab.sim_core.runs.records.stored import fingerprints
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State
 from quorumlab.sim_core.settings.experiment import validated
 from quorumlab.sim_core.settings.validation import ValidationConfig
@@ -137,7 +137,7 @@ def _broken_tables(
 ) -> Iterator[str]:
     """Yield a message for each run table or experiment data set that differs from its record."""
     files = RunFiles(workspace.folder)
-    results = {(row.id, row.horizon): row for row in uses if descriptions(row.details)}
+    results = {(row.id, row.horizon): row for row in uses if fingerprints(row.details)}
     if not results:
         return
     for row in track(
@@ -145,7 +145,8 @@ def _broken_tables(
     ):
         folder = files.of(row.run_key, row.horizon, row.attempt)
         for name, problem in damaged_tables(folder, row.details).items():
-            yield f"run {row.run_key[:12]}: its table {name} {problem}"
+            kind = fingerprints(row.details)[name].kind
+            yield f"run {row.run_key[:12]}: its {kind} {name} {problem}"
     console.print(f"the tables of {len(results):,} runs hashed again")
     for name in experiments:
         for file in ResultFolder(workspace.experiment(name)).changed_data_sets():

@@ -101,14 +101,19 @@ def short_run_tables(settings: ExternalSettings, loaded: LoadedModel, checked: s
     return {} if response.get("empty_tables") else response.get("records", {})
 
 
+def short_request(settings: ExternalSettings, loaded: LoadedModel) -> Request:
+    """Return the request for a protected run of a few steps, or of one call."""
+    request = prepared_request(settings, Replicate(1, 0), loaded)
+    if binding_of(settings).is_stepwise:
+        request["steps"] = min(request["steps"], TRIAL_STEPS)
+    return request | {"task": "short_run", "is_protected": True}
+
+
 def _trial(
     settings: ExternalSettings, loaded: LoadedModel, checked: str
 ) -> tuple[Request, Callable[[], None]]:
     """Return the request for a few steps, and a function that gives up if they take too long."""
-    request = prepared_request(settings, Replicate(1, 0), loaded)
-    if binding_of(settings).is_stepwise:
-        request["steps"] = min(request["steps"], TRIAL_STEPS)
-    request |= {"task": "short_run", "is_protected": True}
+    request = short_request(settings, loaded)
     began = time.monotonic()
     has_told = False
 

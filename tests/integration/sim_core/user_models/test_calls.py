@@ -22,7 +22,7 @@ def no_default(risk): return risk.get(2, 0.0)
 def corner(exits=((0, 0), (4, 4))): return (4, 4) in exits
 def mix(shares={"car": 0.5, "bus": 0.5}): return sum(shares.values())
 def pair(): return 2.0, 0.5
-def nested(): return {"days": 3, "wait": {"mean": 2.0}, "queue": [1, 3, 2], "city": {"Rome"}}
+def nested(): return {"days": 3, "wait": {"mean": 2.0}, "queue": [1, 3, 2], "city": object()}
 def named():
     wait, busy = 2, 0.5
     return wait, busy

@@ -13,6 +13,7 @@ from quorumlab.sim_core.model_process.protocol import Unusable
 from quorumlab.sim_core.model_process.reading.collectors import Collector
 from quorumlab.sim_core.model_process.reading.mesa_names import (
     expect_model_in_its_module,
+    private,
 )
 from quorumlab.sim_core.model_process.reading.report import Report
 from quorumlab.sim_core.model_process.reading.returned import metrics_of
@@ -165,3 +166,12 @@ def test_data_sets_without_final_metrics_are_named():
     stepper.final()
     assert subjects(stepper.report, "data-set-ended") == ["sales"]
     assert subjects(stepper.report, "second-recorder") == ["stock"]
+
+
+@pytest.mark.parametrize(
+    ("version", "outdated"), [("0.8.5", "Mesa"), ("3.10.0", "quorumlab"), ("4.0.0a1", "quorumlab")]
+)
+def test_advice_names_the_older_side(version, outdated, monkeypatch):
+    monkeypatch.setattr(mesa, "__version__", version)
+    with pytest.raises(Unusable, match=f"In Mesa {version}.* Upgrade {outdated},"):
+        private(SimpleNamespace(), "_attributes", "the collector")

@@ -26,7 +26,12 @@ def test_any_steps_and_checkpoints_survive_the_way(plan):
         responses.append({"step": step, "metrics": metrics})
         responses += [{"step": step, "checkpoint": "state"}] * has_checkpoint
     received = json.loads(json.dumps(list(gathered(responses))))
-    assert repr(list(one_by_one(received))) == repr(responses)
+    arrived, sent = (
+        [each for each in side if each.get("metrics") != {}]
+        for side in (one_by_one(received), responses)
+    )
+    assert repr(arrived) == repr(sent)
+    assert [each["step"] for each in received[-1:]] == [each["step"] for each in responses[-1:]]
     first, last = step // 3, step
     found = by_name([Steps.of(r, r["step"]) for r in received if "metrics" in r], first, last)
     for name in "ab":

@@ -18,7 +18,7 @@ NOISE = """
 import numpy, pandas
 def f(rows, seed):
     rng = numpy.random.default_rng(seed)
-    return {"x": 1, "noise": pandas.DataFrame({"y": rng.random(rows)})}
+    return {"x": 1, "noise": pandas.DataFrame({"y": rng.random(rows)}), "eye": numpy.eye(900)}
 """
 
 
@@ -58,6 +58,8 @@ def test_cluster_without_a_shared_folder(tmp_path):
         succeed(program, "run", *large, *QUICK[:-1], "experiment.name=f", "executor=ray_cluster")
     found = quorumlab.load("f", workspace=program.workspace).table("noise")["y"]
     np.testing.assert_array_equal(found, np.random.default_rng(SEEDS[0]).random(rows))
+    eye = quorumlab.load("f", workspace=program.workspace).arrays("eye")["array"][0]
+    np.testing.assert_array_equal(eye, np.eye(900))
     succeed(program, "verify")
 
 

@@ -1,0 +1,89 @@
+"""Read one array of many runs, for `Results.arrays`."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from pathlib import Path
+from typing import Any
+from warnings import warn
+
+import numpy as np
+import pandas as pd
+from numpy.typing import NDArray
+
+from quorumlab.sim_core.errors import UserError, WorkspaceError
+from quorumlab.sim_core.results.frame import Frame
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.files.small_files import StoredFile
+from quorumlab.sim_core.runs.records.stored import array_file, arrays_of, descriptions
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.messages import listed, shown
+
+ARRAY = "array"
+MAPPED_BYTES = 2**24
+"""A larger array is read from its file as it is used, so that all of them need not fit into memory.
+Smaller ones are loaded, because each mapped file stays open, and a process may open only so many."""
+
+
+def arrays_frame(
+    workspace: Path, records: Sequence[RunRecord], name: str, points: Collection[str] | None
+) -> pd.DataFrame:
+    """Return a row for each finished run of some points, with its factors and its array.
+
+    Raises:
+        UserError: no run has such an array.
+        WorkspaceError: a file is missing or damaged.
+    """
+    finished = [run for run in whole_runs(records) if run.state == State.FINISHED]
+    rows = [row for row, run in enumerate(finished) if name in arrays_of(run.details)]
+    if not rows:
+        raise _no_such_array(finished, name)
+    is_wanted = [points is None or run.label in points for run in finished]
+    rows = [row for row in rows if is_wanted[row]]
+    if n_lacking := sum(is_wanted) - len(rows):
+        warn(f"{n_lacking:,} finished runs have no array {name}", stacklevel=3)
+    files = RunFiles(workspace)
+    arrays = np.empty(len(rows), dtype=object)
+    for place, row in enumerate(rows):
+        arrays[place] = _read(files, finished[row], name)
+    runs = _columns_of_runs(Frame(finished)).take(rows).reset_index(drop=True)
+    return runs.assign(**{ARRAY: arrays})
+
+
+def _columns_of_runs(frame: Frame) -> pd.DataFrame:
+    """Return the columns that tell the runs apart, as `Results.table` has them."""
+    keys = [factor.key for factor in frame.factors]
+    keys += [field.name for field in frame.fields if field.name == "draw"]
+    runs = frame.table()[["run_id", "label", *keys, "replicate", "model_seed"]]
+    taken = {ARRAY, *runs}
+    plain = frame.select([*frame.plain_factors(taken), *frame.part], taken)
+    return pd.concat([runs, plain], axis=1)
+
+
+def _read(files: RunFiles, run: RunRecord, name: str) -> NDArray[Any]:
+    stored = arrays_of(run.details)
+    folder = files.of(run.run_id, run.horizon, run.stored.attempt)
+    file = StoredFile(folder, array_file(name, stored))
+    try:
+        return file.read_array(is_mapped=stored[name].n_bytes > MAPPED_BYTES)
+    except (OSError, ValueError, EOFError) as error:
+        raise WorkspaceError(
+            f"the array {name} in {file.path} cannot be read: {error}",
+            advice=f"To restore it: quorumlab replay {run.run_id[:12]}",
+        ) from error
+
+
+def _no_such_array(runs: Sequence[RunRecord], name: str) -> UserError:
+    names = sorted({each for run in runs for each in arrays_of(run.details)})
+    advice = (
+        "Let the model or a reporter return it, or name it in collect.attributes. "
+        "If collect.keep is set, list it there too"
+    )
+    if any(name in descriptions(run.details) for run in runs):
+        advice = f"It is a table: use table({name!r})"
+    return UserError(
+        f"no finished run has the array {shown(name)}. They have: {listed(names) or 'none'}",
+        subjects=(name,),
+        advice=advice,
+    )

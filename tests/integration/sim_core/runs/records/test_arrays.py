@@ -1,0 +1,140 @@
+"""Runs keep their arrays and large dictionaries, and `collect.every` paces what is read from a model."""
+
+import zipfile
+
+import numpy as np
+import pytest
+
+import quorumlab
+from quorumlab.sim_core.errors import UserError
+from tests.support.commands.inline import call, own_environment
+from tests.support.commands.projects import attempt, ran, shared_project
+
+MODELS = """
+import numpy as np
+
+def grow(n=3, seed=0):
+    rng = np.random.default_rng(seed)
+    grid = rng.random((n, n), np.float32)
+    return {"n_cells": n * n, "grid": grid, "cases": {f"c{i}": i * n for i in range(300)}}
+
+def vast(seed=0):
+    return {"x": seed, "history": np.broadcast_to(0.0, (10_000, 10_000)), "last": np.eye(2)}
+
+def leaks(seed=0):
+    return {"x": seed, "notes": [["password = 'kT9wq2ZxPb71LmQe'"]], "last": np.eye(2)}
+
+class Pile:
+    def __init__(self, seed=0):
+        self.grid, self.t = np.zeros((2, 3), np.int16), 0
+
+    def step(self):
+        self.t += 1
+        self.grid[self.t % 2] += self.t
+
+    def is_full(self):
+        return self.t >= 7
+"""
+REPORTERS = """
+steps = []
+
+def height(model):
+    steps.append(model.t)
+    return {"t": model.t, "n_calls": len(steps), "turned": model.grid.T.copy()}
+"""
+GROW = ("-m", "--model", "m.py:grow", "parameters.n=3,400")
+PILE = ("--model", "m.py:Pile", "collect.reporters=r.py", "experiment.replicates=1")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def project(tmp_path_factory):
+    with shared_project(tmp_path_factory, {"m.py": MODELS, "r.py": REPORTERS}):
+        assert ran(*GROW, name="grow").warnings == []
+        yield
+
+
+def assert_as_by_hand(results):
+    found = results.arrays("grid")
+    assert found["n"].tolist() == [3, 3, 400, 400]
+    for run in found.itertuples():
+        expected = np.random.default_rng(run.model_seed).random((run.n, run.n), np.float32)
+        np.testing.assert_array_equal(run.array, expected, strict=True)
+
+
+def test_arrays_and_dictionaries_are_read_back():
+    results = quorumlab.load("grow")
+    assert_as_by_hand(results)
+    assert results.arrays("grid", points="n-400")["replicate"].tolist() == [0, 1]
+    cases = results.table("cases", points=["n-3"]).query("replicate == 1")
+    assert cases.set_index("key")["value"].to_dict() == {f"c{i}": i * 3 for i in range(300)}
+    with pytest.raises(UserError, match="They have: grid"):
+        results.arrays("gird")
+    with pytest.raises(UserError, match="is an array"):
+        results.table("grid")
+    with pytest.raises(UserError, match="n-4"):
+        results.arrays("grid", points=["n-4"])
+
+
+@pytest.mark.nightly
+def test_reused_runs_have_their_arrays():
+    assert "(4 reused)" in ran(*GROW, name="again").said
+    assert_as_by_hand(quorumlab.load("again"))
+
+
+@pytest.mark.nightly
+def test_damaged_and_lost_arrays_are_restored():
+    results = quorumlab.load("grow")
+    run_id = results.runs["run_id"].iloc[-1]
+    file = results.files(run_id)["arrays/grid.npy"]
+    file.write_bytes(file.read_bytes()[:-1] + b"\x7f")
+    done = call("verify", "grow", columns=400)
+    assert "its array grid has changed" in done.out + done.err
+    assert "the array grid is restored" in call("replay", run_id).out
+    file.write_bytes(file.read_bytes()[:-4])
+    assert call("resume", "grow").code == 0
+    assert_as_by_hand(quorumlab.load("grow"))
+
+
+@pytest.mark.nightly
+def test_archive_has_the_arrays_without_secrets(tmp_path):
+    ran("--model", "m.py:leaks", name="leaks")
+    archive = str(tmp_path / "e.zip")
+    done = call("archive", "grow", "leaks", archive, "--include", "m.py")
+    assert done.code == 0, done
+    with zipfile.ZipFile(archive) as packed:
+        arrays = [name.rpartition("/")[2] for name in packed.namelist() if name.endswith(".npy")]
+    assert sorted(arrays) == ["grid.npy"] * 4 + ["last.npy"] * 2
+    with own_environment():
+        done = call("reproduce", archive, str(tmp_path / "again"), "--yes")
+    assert done.code == 0, done
+
+
+def test_gigabytes_need_a_choice():
+    vast = ("--model", "m.py:vast", "experiment.name=vast")
+    refused = attempt(*vast)
+    assert "2 runs would store about 1.6 GB for history, last" in refused.err
+    assert "'collect.keep=[history,last]'" in refused.err
+    assert "has no lats" in attempt(*vast, "collect.keep=[lats]").err
+    assert "vast" not in quorumlab.experiments().index
+    assert attempt(*vast, "collect.keep=[last]").code == 0
+    results = quorumlab.load("vast")
+    assert list(results.files(results.runs["run_id"][0])) == ["arrays/last.npy"]
+
+
+def test_extended_run_has_the_arrays_and_series_of_its_end():
+    settings = (*PILE, "collect.attributes=[grid]", "collect.every=4", "checkpoint.every=3")
+    assert ran(*settings, "simulation.steps=6", name="pile").warnings == []
+    done = ran(*settings, "simulation.steps=9", name="pile")
+    assert (done.values("height.t"), done.runs[0]["resumed_from_step"]) == ([9], 6)
+    assert done.values("height.n_calls") == [3]
+    results = quorumlab.load("pile")
+    assert results.steps["height.t"].dropna().tolist() == [4, 8]
+    assert results.arrays("grid")["array"][0].tolist() == [[20] * 3, [25] * 3]
+    assert results.arrays("height.turned")["array"][0].tolist() == [[20, 25]] * 3
+
+
+@pytest.mark.parametrize(("every", "length", "n_calls"), [(5, 10, 2), (-1, 7, 1)])
+def test_reporters_and_stop_when_follow_the_period(every, length, n_calls):
+    done = ran(*PILE, f"collect.every={every}", "stop_when=is_full")
+    assert (done.values("height.t"), done.values("height.n_calls")) == ([length], [n_calls])
+    assert done.warnings == []
