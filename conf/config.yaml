@@ -33,6 +33,9 @@ points: {}
 # The columns that identify a row, if a run returns a table of conditions.
 # within: [rule, load]
 
+# Where a result tips; see docs/guides/thresholds.md.
+# thresholds: {critical: {x: density, y: crossed, level: 0.5, half_width: 0.005}}
+
 # What the study shows; see docs/guides/figures.md. By default, quorumlab chooses.
 # figures: {peaks: {x: beta, y: peak, color: size}}
 # titles: {beta: Infection rate, peak: Most cases at once}

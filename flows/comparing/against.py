@@ -80,7 +80,7 @@ def compare_against(
         )
     experiments = [find_experiment(ledger, name) for name in (old, new)]
     metrics, notes = with_tables(ledger, [old, new], metrics, group)
-    results = collect_results(ledger, new, metrics=metrics).within(where or {})
+    results = collect_results(ledger, new, metrics=metrics).as_given().within(where or {})
     stored_question = Question.of(readable_config(experiments[1]))
     question = replace(
         stored_question,

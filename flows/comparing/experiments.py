@@ -115,7 +115,7 @@ def compare_experiments(
     results_by_name = {
         name: collect_results(
             ledger, name, metrics=requested_metrics, units=units, outcomes=outcomes
-        )
+        ).as_given()
         for name in names
     }
     named_outcomes = merged(results.meanings for results in results_by_name.values()).named

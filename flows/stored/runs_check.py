@@ -33,6 +33,7 @@ DRAWING = {
     **dict.fromkeys(
         ("figures", "titles", "outcomes", "comparison", "output", "metrics", "within"), True
     ),
+    "thresholds": True,
     "experiment": {"title"},
 }
 """The settings that say how results are shown."""

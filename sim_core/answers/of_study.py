@@ -62,6 +62,7 @@ def source_of(
     from quorumlab.sim_core.figures.tables.source import Source  # slow
 
     sweep = found.comparison.sweep if found.comparison else None
+    results = results.as_given()
     means = dict(zip(results.labels, results.points, strict=True))
     time = config.output.time
     return Source(results.records, sweep, ledger, steps_of, time, config.has_bands, means)

@@ -1,8 +1,8 @@
 """The kinds of study: which runs to make next, and what the runs show.
 
-There are five, with a folder each: `sweep`, `sensitivity`, `until` (replicates until the answer is
-known), `search` and `calibration`. The engine runs them all in one loop, and never asks which kind it
-has. Start with `base.Method`, which gives the order of calls and a complete example.
+There are six, with a folder each: `sweep`, `sensitivity`, `until` (replicates until the answer is
+known), `thresholds`, `search` and `calibration`. The engine runs them all in one loop, and never asks which
+kind it has. Start with `base.Method`, which gives the order of calls and a complete example.
 
     choice         which kind a configuration asks for; the engine gets every part from here
     base           `Method`: what identifies a study, what runs next, when it is complete, what it found

@@ -1,7 +1,7 @@
 """`Method`, the class that a kind of study implements.
 
-The kinds that exist have a folder each: `sweep/`, `sensitivity/`, `until/`, `search/` (`quorumlab
-optimise`) and `calibration/`. To see what one of them runs next, read that folder's `__init__.py` and
+The kinds that exist have a folder each: `sweep/`, `sensitivity/`, `until/`, `thresholds/`, `search/`
+(`quorumlab optimise`) and `calibration/`. To see what one of them runs next, read that folder's `__init__.py` and
 `method.py`.
 
 A *round* is a list of points with their replicates. A method asks for rounds, and the engine simulates
@@ -77,6 +77,8 @@ class Traits:
 
     If not, each run has values of its own (`Round.draws`). Their means say nothing, and a run may fail.
     """
+    may_run_once: bool = False
+    """Whether the default replicates may be left out if the model draws no random numbers."""
     n_trial_runs: int = 0
     """How many runs only try the settings. A study that fails within them leaves its name free."""
     warns_of_last_values: bool = False

@@ -92,4 +92,8 @@ def _basic_kind(config: ExperimentConfig) -> Kind:
         from quorumlab.sim_core.methods.sensitivity.kind import SENSITIVITY_ANALYSIS
 
         return SENSITIVITY_ANALYSIS
+    if config.searched_thresholds:
+        from quorumlab.sim_core.methods.thresholds.kind import THRESHOLDS
+
+        return THRESHOLDS
     return SWEEP

@@ -27,6 +27,10 @@ def findings_of(method: Method, so_far: History) -> Findings:
     The results in `so_far` have passed through `Method.with_outcomes`.
     """
     found = method.conclude(so_far)
+    if method.config.named_thresholds:
+        from quorumlab.sim_core.methods.thresholds.reading import with_thresholds  # imports pandas
+
+        found = with_thresholds(found, so_far, method.config)
     name = so_far.name
     warnings = [*warnings_of_runs(method, so_far.results), *found.warnings]
     if so_far.experiment.state not in ENDED and all(w.code != UNFINISHED for w in warnings):

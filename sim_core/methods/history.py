@@ -118,6 +118,10 @@ class History:
             return self
         return History(self.ledger, self.experiment, self.results.within(where))
 
+    def as_given(self) -> History:
+        """Return the history of the runs that the user has asked for. See `ExperimentResults.as_given`."""
+        return History(self.ledger, self.experiment, self.results.as_given())
+
     def records_of(self, replicates: range) -> list[RunRecord]:
         """Return the runs of some replicates, without reading the others."""
         values = [point["values"] for point in self.experiment.points]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -103,6 +104,20 @@ class ExperimentResults:
             [self.points[index] for index in kept],
             self._reported and self._reported.within(where),
         )
+
+    def as_given(self) -> ExperimentResults:
+        """Return the results without the runs that the search for a threshold has added.
+
+        Those were chosen by looking at results. Added points come last, so the others keep their numbers.
+        """
+        points = self.point_descriptions
+        limits = [point.get("given_runs", math.inf) for point in points]
+        runs = [run for run in self.records if run.replicate < limits[run.point_index]]
+        if len(runs) == len(self.records):
+            return self
+        given = [point for point, limit in zip(points, limits, strict=True) if limit]
+        reported = self._reported and self._reported.as_given()
+        return ExperimentResults(runs, given, self._ledger, reported=reported)
 
     @cached_property
     def main_metrics(self) -> list[str]:

@@ -28,6 +28,8 @@ from quorumlab.sim_core.settings.metrics.meanings import Definition
 from quorumlab.sim_core.settings.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.settings.outcomes import Outcomes, definitions_in
 from quorumlab.sim_core.settings.seeds import Seeds
+from quorumlab.sim_core.settings.thresholds import SECTION as THRESHOLDS
+from quorumlab.sim_core.settings.thresholds import Threshold, Thresholds
 from quorumlab.sim_core.settings.titles import SECTION as TITLES
 from quorumlab.sim_core.settings.titles import Titles
 from quorumlab.sim_core.settings.uncertainty import UncertaintyConfig
@@ -424,6 +426,19 @@ class ExperimentConfig(ModelSettings):
         """The setting `within`. A plug-in may have a setting of that name."""
         return () if WITHIN in self.settings.model_fields else self.within
 
+    thresholds: Thresholds = Field({}, exclude_if=operator.not_)
+    """The places that the study asks for, by name, such as `{critical: {x: density, y: crossed, level: 0.5}}`."""
+
+    @property
+    def named_thresholds(self) -> Mapping[str, Threshold]:
+        """The setting `thresholds`. A plug-in may have a setting of that name."""
+        return {} if THRESHOLDS in self.settings.model_fields else self.thresholds
+
+    @property
+    def searched_thresholds(self) -> dict[str, Threshold]:
+        """The thresholds for which quorumlab adds runs."""
+        return {name: each for name, each in self.named_thresholds.items() if each.half_width}
+
     @property
     def named_titles(self) -> Mapping[str, str]:
         """The setting `titles`. A plug-in may have a setting of that name."""
@@ -500,7 +515,7 @@ def experiment_with(settings: type[ModelSettings]) -> type[ExperimentConfig]:
     """
     common = {*ExperimentConfig.model_fields, "settings", "points", "choices"}
     # Plug-ins could use these names before quorumlab did.
-    common -= {OUTCOMES, FIGURES, TITLES, WITHIN}
+    common -= {OUTCOMES, FIGURES, TITLES, WITHIN, THRESHOLDS}
     taken = sorted((settings.model_fields.keys() - ModelSettings.model_fields.keys()) & common)
     if taken:
         raise ConfigurationError(

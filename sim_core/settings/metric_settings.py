@@ -10,6 +10,7 @@ from pydantic import BeforeValidator, Field, field_validator
 
 from quorumlab.sim_core.schema import Frozen
 from quorumlab.sim_core.settings.experiment import ExperimentConfig
+from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.arithmetic import parse_formula
 from quorumlab.sim_core.settings.metrics.expressions import NUMBER, parse_threshold
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric, directed
@@ -76,7 +77,19 @@ def named_metrics(config: Mapping[str, Any]) -> dict[str, list[str]]:
         "optimise.metric": [search.get("metric")],
         "optimise.constraints": [found[1] for found in constraints if found],
     }
+    named |= _of_thresholds(config.get("thresholds"))
     return {key: list(directed(filter(None, names))) for key, names in named.items()}
+
+
+def _of_thresholds(thresholds: Any) -> dict[str, list[str]]:
+    """Return each `y` that is a plain name. A formula may have settings too, and a series is no metric."""
+    described = thresholds.items() if isinstance(thresholds, Mapping) else ()  # or a plug-in's own
+    return {
+        f"thresholds.{name}.y": [each["y"]]
+        for name, each in described
+        if isinstance(each, Mapping) and each.get("x", STEP) != STEP and "half_width" in each
+        if each["y"].isidentifier()
+    }
 
 
 def steering_outcomes(config: ExperimentConfig) -> dict[str, str]:

@@ -107,7 +107,7 @@ def judge_night(
         WorkspaceError: the verdict of an earlier experiment is damaged.
     """
     name = str(config.experiment.name)
-    after = collect_results(ledger, name).records
+    after = collect_results(ledger, name).as_given().records
     night = Night(name=name, study=study, notes=tuple(map(str, run_warnings(after))))
     if good := _good_nights(workspace, ledger, study):
         night = night.model_copy(update=_verdict_fields(ledger, good, config, after, night.notes))

@@ -15,6 +15,6 @@ IS_LATER = LINKS.replicate > 0
 def has_run_once(ledger: Ledger, experiment: Experiment) -> bool:
     """Return whether the later replicates of a stored experiment have been left out."""
     config = readable_config(experiment)
-    if not config.experiment.has_default_replicates or method_of(config).traits.is_adaptive:
+    if not (config.experiment.has_default_replicates and method_of(config).traits.may_run_once):
         return False
     return not has_run(ledger, experiment.name, IS_LATER)

@@ -58,6 +58,10 @@ def plan_experiment(
         _refuse_certain_timeout(runs.pattern)
     if config.named_figures:
         _check_figures(config, plan)
+    if config.named_thresholds:
+        from quorumlab.sim_core.methods.thresholds.checks import check_thresholds
+
+        check_thresholds(config, plan)
     limit = config.limits.max_estimated_mb
     refuse_what_does_not_fit(plan.configs, len(plan.runs), config.executor, limit)
     return plan

@@ -72,7 +72,7 @@ PLAIN = re.compile(
 """An override that sets one number or word, or the string from `--model` or `--python`."""
 INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
 OPEN_SECTION = re.compile(
-    r"\+*(parameters|classes|metrics|outcomes|figures|titles|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
+    r"\+*(parameters|classes|metrics|outcomes|figures|titles|thresholds|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
 )
 """Sections whose keys Hydra does not know, because users choose them or the default is null."""

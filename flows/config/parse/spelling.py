@@ -23,7 +23,7 @@ BARE_PATHS = re.compile(r"(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])[^\\]+")
 """Matches paths without Hydra's quotes, lists, functions or escapes."""
 METRIC_KEYS = re.compile(
     r"(comparison(\.metrics|\.cost|\.tradeoff(\.\w+)?)?|optimise(\.metric|\.constraints)?"
-    r"|figures(\.[^.]+(\.[xy])?)?|calibrate\.columns|experiment(\.until(\.metrics|\.best)?)?)"
+    r"|(figures|thresholds)(\.[^.]+(\.[xy])?)?|calibrate\.columns|experiment(\.until(\.metrics|\.best)?)?)"
 )
 OUTCOME = re.compile(r"outcomes\..+")
 HYDRAS_OWN = "bool|choice|extend_list|float|int|json_str|range|shuffle|sort|str"

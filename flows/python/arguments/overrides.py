@@ -89,6 +89,7 @@ class Arguments:
             "figures",
             "titles",
             "within",
+            "thresholds",
         }
         keys = [*map(key_of, self.overrides), *map(str, factors)]
         if self.intervention is None and "intervention.step" not in keys:

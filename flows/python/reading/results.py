@@ -15,6 +15,8 @@ from quorumlab.sim_core.answers.comparisons.stated import StatedReport
 from quorumlab.sim_core.answers.documents import EFFECT_FIELDS, comparison_rows, effect_rows
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.sweeps.sentences import on_effect
+from quorumlab.sim_core.answers.of_thresholds import rows_of
+from quorumlab.sim_core.inference.thresholds.found import ANALYSIS as THRESHOLDS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.descriptive.bands import LEVELS
 from quorumlab.sim_core.inference.question import Question
@@ -139,6 +141,18 @@ class Results(RunData, ResultCharts):
 
         report = self._conclude().comparison
         return pd.DataFrame(effect_rows(report) if report else [], columns=list(EFFECT_FIELDS))
+
+    @property
+    def thresholds(self) -> pd.DataFrame:
+        """A row for each of the study's `thresholds` and each combination of the other factors.
+
+        The columns are `name`, these factors, `value`, and the 95 % interval from `low` to `high`. A
+        curve that crosses twice has two rows, and one that does not cross has a row without numbers.
+        """
+        import pandas as pd
+
+        columns, rows = rows_of(self._conclude().analyses.get(THRESHOLDS, ()))
+        return pd.DataFrame(rows, columns=columns)
 
     def plot(
         self,

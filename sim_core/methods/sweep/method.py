@@ -36,15 +36,16 @@ NO_RESULT = Answer("Results", (Statement("no run has a valid result"),), ())
 class SweepMethod(Method):
     """Runs every replicate of every point."""
 
-    traits = Traits(is_adaptive=False, explores=False)
+    traits = Traits(is_adaptive=False, explores=False, may_run_once=True)
 
     def identity(self) -> dict[str, Any]:
         """Return nothing: the user gives the points, and the engine compares those one by one."""
         return {}
 
-    def next_round(self, so_far: History) -> None:
+    def next_round(self, so_far: History) -> Round | None:
         """There is only one round."""
         del so_far
+        return None
 
     def with_outcomes(self, results: ExperimentResults) -> ExperimentResults:
         """Choose the outcomes, if an output shows them and the user has left the choice open."""

@@ -27,7 +27,7 @@ class UntilMethod(Method):
 
     def __init__(self, design: Method) -> None:
         super().__init__(design.config)
-        self.traits = replace(design.traits, is_adaptive=True)
+        self.traits = replace(design.traits, is_adaptive=True, may_run_once=False)
         assert self.config.experiment.until is not None
         self._until = self.config.experiment.until
         self._design = design

@@ -35,6 +35,7 @@ from dataclasses import dataclass
 from typing import Annotated, Any
 
 from pydantic import AfterValidator, Field
+from pydantic.json_schema import SkipJsonSchema
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import canonical_json, content_hash
@@ -94,6 +95,12 @@ class Point(Frozen):
     """
     coordinates: Coordinates | None = Field(None, exclude_if=lambda given: given is None)
     """The name and the swept values from which the label was made, if they are known."""
+
+    given_runs: SkipJsonSchema[int | None] = Field(None, exclude_if=lambda given: given is None)
+    """The replicates that the user has asked for, if results decide on further ones that no other claim may use.
+
+    It is 0 for a point that the search for a threshold has added.
+    """
 
     @classmethod
     def from_stored(cls, stored: Mapping[str, Any]) -> Point:

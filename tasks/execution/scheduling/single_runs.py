@@ -39,7 +39,7 @@ def may_run_once(config: ExperimentConfig, plan: Plan) -> bool:
     """Return whether the first runs of a plan may turn out to be enough."""
     if not config.experiment.has_default_replicates or config.uncertainty.is_set:
         return False
-    if method_of(config).traits.is_adaptive:  # such a method counts its runs itself
+    if not method_of(config).traits.may_run_once:
         return False
     return all(map(SeedCheck.of(load_model(config.model)).may_draw_nothing, plan.configs))
 

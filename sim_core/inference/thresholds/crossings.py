@@ -1,0 +1,105 @@
+"""Find the thresholds of a curve, each with the bracket that contains it.
+
+A curve crosses the level between two values that lie *surely* on opposite sides. "Surely" allows for
+the number of all values, so that noise around the level makes no crossing. The values between these
+two then narrow the bracket if their side is *clear*, which allows only for their own number.
+
+For example, the sides `-- -- - ? + ++` (surely below, clearly below, unknown, and so on) give one
+threshold, between the third and the fifth value. Sides that contradict each other widen the bracket.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.inference.thresholds.sides import Sample, p_values
+from quorumlab.sim_core.results.events import Values
+
+ERROR_RATE = 0.025
+"""The chance that a bracket ends too early, for each of its ends."""
+FEWEST_TESTS = 2
+"""A search tests a value several times, so even a single value gets only a share of the error rate."""
+WIDE_RATIO = 8
+"""If the ends of a bracket differ by more than this factor, its middle is taken on a logarithmic scale."""
+
+type Curve = Mapping[float, Sample]
+"""The sample at each value of `x`."""
+
+
+class Crossing(NamedTuple):
+    """A threshold with its 95 % interval."""
+
+    value: float
+    low: float
+    high: float
+    is_rising: bool
+
+
+class Sides(NamedTuple):
+    """What a curve shows about its level."""
+
+    crossings: tuple[Crossing, ...]
+    below: tuple[float, ...]
+    """The values of `x` at which the mean is surely below the level."""
+    above: tuple[float, ...]
+
+
+def sides_of(curve: Curve) -> Sides:
+    """Return the thresholds of a curve, from the lowest to the highest."""
+    xs = np.array(sorted(curve), dtype=float)
+    samples = [curve[x] for x in xs.tolist()]
+    p = p_values(samples)
+    means = np.array([sample.mean for sample in samples])
+    weights = np.array([sample.n_values for sample in samples], dtype=float)
+    signs = np.sign(means)
+    sure = np.flatnonzero(p <= ERROR_RATE / max(len(xs), FEWEST_TESTS))
+    crossings = []
+    for first, last in pairwise(sure.tolist()):
+        if signs[first] != signs[last]:
+            between = slice(first, last + 1)
+            is_clear = p[between] <= ERROR_RATE / max(last - first - 1, FEWEST_TESTS)
+            start, stop = _bracket(np.where(is_clear, signs[between] * signs[last], 0))
+            inside = slice(first + start, first + stop + 1)
+            value = _best_guess(xs[inside], means[inside] * signs[last], weights[inside])
+            low, high = xs[inside][[0, -1]].tolist()
+            crossings.append(Crossing(value, low, high, bool(signs[last] > 0)))
+    below, above = (tuple(xs[sure[signs[sure] == sign]].tolist()) for sign in (-1, 1))
+    return Sides(tuple(crossings), below, above)
+
+
+def is_wide(low: float, high: float) -> bool:
+    """Return whether a bracket spans so many magnitudes that only their ratios matter."""
+    return 0 < WIDE_RATIO * low < high
+
+
+def _bracket(sides: Values) -> tuple[int, int]:
+    """Return the ends of the bracket, given sides from -1 to 1 with 0 for an unknown one.
+
+    >>> _bracket(np.array([-1, 0, -1, 0, 1, 1])), _bracket(np.array([-1, -1, 1, -1, 1, 1]))
+    ((2, 4), (1, 4))
+    """
+    before = np.flatnonzero(sides < 0)
+    after = np.flatnonzero(sides > 0)
+    return int(before[before < after[0]][-1]), int(after[after > before[-1]][0])
+
+
+def _best_guess(xs: Values, means: Values, weights: Values) -> float:
+    """Return where a line through the rising means of a bracket is 0, or else the middle."""
+    is_log = is_wide(xs[0], xs[-1])
+    places = np.log(xs) if is_log else xs
+    guess = (places[0] + places[-1]) / 2
+    is_known = np.isfinite(means)
+    if is_known[0] and is_known[-1]:
+        shares = weights[is_known] / weights[is_known].sum()
+        centre = shares @ places[is_known]
+        offsets = places[is_known] - centre
+        slope = shares @ (offsets * means[is_known]) / (shares @ offsets**2)
+        if slope > 0:
+            guess = centre - shares @ means[is_known] / slope
+    guess = min(max(guess, places[0]), places[-1])
+    return float(min(max(math.exp(guess) if is_log else guess, xs[0]), xs[-1]))

@@ -1,0 +1,15 @@
+"""Find where a result passes a level, or two curves cross (the setting `thresholds`).
+
+A *line* is a set of points that differ only in `x`. It has one curve, or with `between` two.
+
+    lines     sorts the points into lines, which needs no runs
+    reading   gives the runs of each line to the rule in `inference/thresholds`
+    points    makes the point for a further value of `x`
+    method    a sweep that goes on with the runs that the rule asks for, if there is a `half_width`
+    kind      its name, its continuation and its progress
+
+Without a `half_width`, the study stays what it is, and `conclusion` adds the thresholds to its findings.
+
+The runs that the search adds were chosen by looking at results. They are in the tables of runs, but all
+other claims and the figures use only the user's own (`ExperimentResults.as_given`).
+"""
