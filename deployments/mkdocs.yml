@@ -114,6 +114,7 @@ nav:
       - guides/analyse.md
       - guides/uncertainty.md
       - guides/interventions.md
+      - guides/thresholds.md
       - guides/calibrate.md
       - guides/tables.md
       - guides/archive.md

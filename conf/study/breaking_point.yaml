@@ -17,6 +17,10 @@ outcomes:
   blocked_percent: 100 * benign_blocked_share
   missed_percent: 100 * (1 - detected_share)
 
+thresholds:
+  blocking: {x: adversary.share, y: blocked_percent, level: 10}
+  missing: {x: adversary.share, y: missed_percent, level: 50}
+
 titles:
   adversary.share: Share of colluding nodes
   consensus: Voting rule

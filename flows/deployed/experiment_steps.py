@@ -102,16 +102,17 @@ def run_composed(config: ExperimentConfig, points: list[Point], run_name: str | 
 
 
 def _prepare_with_drawable_figures(config: ExperimentConfig, points: list[Point]) -> NamedPlan:
-    """Plan an experiment without the figures that do not fit its points. A form cannot change a figure."""
+    """Plan an experiment without the figures and thresholds that do not fit its points. A form cannot change them."""
     try:
         return prepare_in_flow(config, points)
     except ConfigurationError as error:
-        figures = config.named_figures
-        drawable = {name: each for name, each in figures.items() if error.key != f"figures.{name}"}
-        if len(drawable) == len(figures):
+        section, _, unfit = (error.key or "").partition(".")
+        named = {"figures": config.named_figures, "thresholds": config.named_thresholds}
+        if unfit not in named.get(section, ()):
             raise
-        get_run_logger().warning("A figure is left out. %s", str(error))
-    return _prepare_with_drawable_figures(config.model_copy(update={"figures": drawable}), points)
+        kept = {name: each for name, each in named[section].items() if name != unfit}
+        get_run_logger().warning("A %s is left out. %s", section.removesuffix("s"), str(error))
+    return _prepare_with_drawable_figures(config.model_copy(update={section: kept}), points)
 
 
 @contextmanager

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.title_checks import doubts_of_figure, has_titles, title_doubts
+from quorumlab.sim_core.inference.thresholds.found import ANALYSIS as THRESHOLDS
 from quorumlab.sim_core.results.records.categories import category_names, shares_of_category
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names, settings_by_label
 from quorumlab.sim_core.results.results import ExperimentResults
@@ -65,7 +66,8 @@ def source_of(
     results = results.as_given()
     means = dict(zip(results.labels, results.points, strict=True))
     time = config.output.time
-    return Source(results.records, sweep, ledger, steps_of, time, config.has_bands, means)
+    source = Source(results.records, sweep, ledger, steps_of, time, config.has_bands, means)
+    return replace(source, boundaries=found.analyses.get(THRESHOLDS, ()))
 
 
 def with_title_doubts(

@@ -10,7 +10,7 @@ from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.answers.statements import Statement
+from quorumlab.sim_core.answers.statements import Clause, Statement, preceded, separated, text_of
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.thresholds.crossings import Crossing
 from quorumlab.sim_core.inference.thresholds.found import ANALYSIS, Boundary, Line
@@ -51,18 +51,19 @@ def with_boundaries(found: Findings, boundaries: Sequence[Boundary]) -> Findings
 
 def statement_of(boundary: Boundary) -> Statement:
     """Say where a result passes its level, or two curves cross."""
-    lines = boundary.lines
-    if len(lines) > MAX_IN_A_SENTENCE:
-        claim = _summary(boundary)
-    else:
-        parts = []
-        for line, previous in zip(lines, [None, *lines], strict=False):
-            is_alike = previous is not None and _directions(previous) == _directions(line)
-            is_short = is_alike and len(line.crossings) == 1
-            words = f"at {with_interval(line.crossings[0])}" if is_short else _finding(boundary, line)
-            parts.append(words + where_of(boundary, line))
-        claim = f"{_subject(boundary)} {joined(parts, last=', and ')}"
-    return Statement(claim, "; ".join(_cautions(boundary)), lead=_subject(boundary))
+    caution = "; ".join(_cautions(boundary))
+    subject = _subject(boundary)
+    if len(boundary.lines) > MAX_IN_A_SENTENCE:
+        return Statement(_summary(boundary), caution, subject)
+    lines = sorted(boundary.lines, key=lambda line: not line.crossings)
+    parts = []
+    for line, previous in zip(lines, [None, *lines], strict=False):
+        is_alike = previous is not None and _directions(previous) == _directions(line)
+        is_short = is_alike and len(line.crossings) == 1
+        words = f"at {with_interval(line.crossings[0])}" if is_short else _finding(boundary, line)
+        parts.append((Clause(words + where_of(boundary, line)),))
+    clauses = preceded(subject, separated(parts, ";"))
+    return Statement(text_of(clauses), caution, subject, clauses=clauses)
 
 
 def on_move(boundary: Boundary, before: Line, now: Line) -> str:
@@ -80,12 +81,12 @@ def on_move(boundary: Boundary, before: Line, now: Line) -> str:
 def progress_of(boundary: Boundary) -> str:
     """Say how far the search for a threshold has come."""
     waiting = [line for line in boundary.lines if line.search.wanted]
-    crossings = [(crossing, line) for line in waiting for crossing in line.crossings]
+    crossings = [crossing for line in waiting for crossing in line.crossings]
     if not crossings:
         return f"{boundary.name} is not found yet"
-    widest, line = max(crossings, key=lambda pair: pair[0].high - pair[0].low)
-    more = f", and {len(waiting) - 1} more to go" if waiting[1:] else ""
-    return f"{boundary.name} is at {_cells(widest)[1]}{where_of(boundary, line)}{more}"
+    widest = max(crossings, key=lambda crossing: crossing.high - crossing.low)
+    more = f" (the widest of {len(crossings)})" if crossings[1:] else ""
+    return f"{boundary.name} is at {_cells(widest)[1]}{more}"
 
 
 def where_of(boundary: Boundary, line: Line) -> str:
@@ -126,7 +127,7 @@ def _numbers(crossing: Crossing) -> list[str]:
         Decimal(f"{number:.13g}").scaleb(-unit.adjusted()).to_integral(rounding) * unit + 0
         for number, rounding in zip(crossing[:3], roundings, strict=True)
     )
-    return [f"{value:,f}", *(f"{end.normalize():,f}" for end in ends)]
+    return [f"{value:,.{-unit.adjusted()}f}", *(f"{end.normalize():,f}" for end in ends)]
 
 
 def _needs_digit(size: float) -> bool:
@@ -152,7 +153,9 @@ def _finding(boundary: Boundary, line: Line) -> str:
         return _side(boundary, line)
     first, *later = line.crossings
     verbs = {True: "rises above", False: "falls below"}
-    parts = [f"{verbs[first.is_rising]} {_target(boundary)} at {boundary.x_name} {with_interval(first)}"]
+    parts = [
+        f"{verbs[first.is_rising]} {_target(boundary)} at {boundary.x_name} {with_interval(first)}"
+    ]
     parts += [f"{verbs[each.is_rising]} it at {with_interval(each)}" for each in later]
     return joined(parts)
 
@@ -223,9 +226,7 @@ def _table(boundary: Boundary, names: Names) -> ReportTable:
         for factor in boundary.others
     ]
     x = boundary.unit if boundary.x is None else names.factor(boundary.x.name)
-    cells = [
-        (_side(boundary, line), "") if each is None else _cells(each) for line, each in rows
-    ]
+    cells = [(_side(boundary, line), "") if each is None else _cells(each) for line, each in rows]
     values, intervals = zip(*cells, strict=True)
     subject = names.result(boundary.asked.y)
     subject += f" with {boundary.rivals[0]}" if boundary.rivals else ""
@@ -248,6 +249,8 @@ def _metrics(boundary: Boundary) -> Iterator[tuple[str, float]]:
     for line in boundary.lines:
         values = [f"{f.short_name}-{f.text(line.values[f.name])}" for f in boundary.others]
         for number, crossing in enumerate(line.crossings, 1):
-            key = "/".join(["threshold", boundary.name, *values]) + (f" {number}" if number > 1 else "")
+            key = "/".join(["threshold", boundary.name, *values]) + (
+                f" {number}" if number > 1 else ""
+            )
             for ending, value in zip(("", "_ci_low", "_ci_high"), crossing[:3], strict=True):
                 yield for_mlflow(key + ending), value

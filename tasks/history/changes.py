@@ -92,7 +92,9 @@ def changes_since(
     meanings = meanings_of(after)
     asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
     earlier = {
-        n: collect_results(ledger, n, metrics=asked, units=units, outcomes=meanings.defined).as_given().records
+        n: collect_results(ledger, n, metrics=asked, units=units, outcomes=meanings.defined)
+        .as_given()
+        .records
         for n in names
     }
     if where:

@@ -94,7 +94,9 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
         session.note(f"all runs pass now, unlike those of {earlier[0].name}")
     try:
         _compare(
-            session, outcome.results.reported.as_given().records, find_experiment(session.ledger, old.name)
+            session,
+            outcome.results.reported.as_given().records,
+            find_experiment(session.ledger, old.name),
         )
     # A deleted or damaged experiment must not prevent the new answer.
     except QuorumlabError as error:

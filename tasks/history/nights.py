@@ -51,6 +51,7 @@ from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.history.before_and_now import draw_changes
 from quorumlab.tasks.history.changes import Changes, changes_since
+from quorumlab.tasks.history.moved_thresholds import moved_thresholds
 from quorumlab.tasks.history.night_pages import lead_report
 from quorumlab.tasks.history.night_verdict import (
     FIGURE,
@@ -111,10 +112,22 @@ def judge_night(
     night = Night(name=name, study=study, notes=tuple(map(str, run_warnings(after))))
     if good := _good_nights(workspace, ledger, study):
         night = night.model_copy(update=_verdict_fields(ledger, good, config, after, night.notes))
+        if config.named_thresholds:
+            night = _with_moves(night, moved_thresholds(ledger, good[-1].name, name))
     if not night.outcomes:
         night = night.model_copy(update={"outcomes": _choose_outcomes(ledger, config, after)})
     write_night(workspace, night)
     return night
+
+
+def _with_moves(night: Night, moves: Sequence[str]) -> Night:
+    """Return a verdict that tells of moved thresholds. Only what is worse comes before them."""
+    if not moves:
+        return night
+    is_worse = night.status == Status.WORSE
+    fields = {"answer": (*night.answer[:is_worse], *moves, *night.answer[is_worse:])}
+    changed = {} if is_worse else {"status": Status.CHANGED, "brief": moves[0]}
+    return night.model_copy(update=fields | changed | {"others": (*moves, *night.others)})
 
 
 def _choose_outcomes(

@@ -117,6 +117,7 @@ def with_needed_interpolations(
         ConfigurationError: an interpolation that is kept cannot be evaluated without Hydra.
     """
     keys = [*config.drawn_keys, *config.optimise.factors]
+    searched = _searched_keys(config, points)
     base = config.model_dump(mode="json")
     base_interpolations = {} if points else needed_interpolations(base, keys)
     updated_points = []
@@ -125,8 +126,19 @@ def with_needed_interpolations(
         if needed := needed_interpolations(base | point.settings, keys):
             settings[INTERPOLATIONS] = needed
         derived = tuple((base | point.settings).get(INTERPOLATIONS, {}).get("texts", {}).items())
-        updated_points.append(point.model_copy(update={"settings": settings, "derived": derived}))
+        changes: dict[str, Any] = {"settings": settings, "derived": derived}
+        if searched:
+            changes["followers"] = needed_interpolations(base | point.settings, [*keys, *searched])
+        updated_points.append(point.model_copy(update=changes))
     return config.model_copy(update={INTERPOLATIONS: base_interpolations}), updated_points
+
+
+def _searched_keys(config: ExperimentConfig, points: Sequence[Point]) -> list[str]:
+    """Return the keys that the `x` of a threshold with a `half_width` may stand for."""
+    names = {each.x for each in config.searched_thresholds.values()}
+    swept = {key for point in points if point.coordinates for key in point.coordinates.swept}
+    matching = [key for key in swept if any(f".{key}".endswith(f".{name}") for name in names)]
+    return sorted({*matching, *names, *(f"parameters.{name}" for name in names)})
 
 
 def needed_interpolations(settings: Mapping[str, Any], keys: Collection[str]) -> Values:

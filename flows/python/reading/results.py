@@ -14,12 +14,12 @@ from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.answers.comparisons.stated import StatedReport
 from quorumlab.sim_core.answers.documents import EFFECT_FIELDS, comparison_rows, effect_rows
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.answers.sweeps.sentences import on_effect
 from quorumlab.sim_core.answers.of_thresholds import rows_of
-from quorumlab.sim_core.inference.thresholds.found import ANALYSIS as THRESHOLDS
+from quorumlab.sim_core.answers.sweeps.sentences import on_effect
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.descriptive.bands import LEVELS
 from quorumlab.sim_core.inference.question import Question
+from quorumlab.sim_core.inference.thresholds.found import ANALYSIS as THRESHOLDS
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment

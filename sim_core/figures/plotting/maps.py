@@ -17,6 +17,7 @@ from matplotlib.cm import ScalarMappable
 from matplotlib.collections import LineCollection
 from matplotlib.colors import ListedColormap, Normalize
 
+from quorumlab.sim_core.figures.plotting.crossings import draw_boundary
 from quorumlab.sim_core.figures.plotting.looks import NEUTRAL, Looks
 from quorumlab.sim_core.figures.plotting.marks import MOST_AS_VECTORS, fill_of
 from quorumlab.sim_core.figures.plotting.scales import (
@@ -87,6 +88,7 @@ def draw_map(
         _draw_border(
             axes, x_edges, y_edges, np.where(np.isnan(values), np.nan, values > table.threshold)
         )
+    draw_boundary(axes, table, rows, x, y)
     axes.set(xlim=x_edges[[0, -1]], ylim=y_edges[[0, -1]])
     if not arrangement.color.is_number:  # names are read from the top
         axes.set_ylim(y_edges[-1], y_edges[0])

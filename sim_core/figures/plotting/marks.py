@@ -12,6 +12,7 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.colors import to_rgba
 
+from quorumlab.sim_core.figures.plotting.crossings import mark_crossings
 from quorumlab.sim_core.figures.plotting.lettering import lettered
 from quorumlab.sim_core.figures.plotting.looks import (
     ALL_COLOURS,
@@ -63,6 +64,7 @@ class Panel:
             DRAW[self.table.kind](
                 self, curve_rows, Curve(self.looks.of(colour, entry), colour, entry)
             )
+        mark_crossings(self.axes, self.looks, rows, self.places)
         if "missing" in rows and self.table.kind != "pairs":
             is_lost = (rows["missing"] > 0) | rows["value"].isna()
             x = np.unique(self.places[self._codes(rows[is_lost])])

@@ -67,6 +67,14 @@ def _quantities(table: FigureTable) -> str:
 
 
 def _on_threshold(table: FigureTable) -> list[str]:
+    if table.crossings:
+        marks = sorted(
+            {"dotted lines" if m.level is None else "white diamonds" for m in table.crossings}
+        )
+        levels = sorted({mark.level for mark in table.crossings if mark.level is not None})
+        places = [f"the mean passes {_joined(f'{level:g}' for level in levels)}"] if levels else []
+        places += ["two curves cross"] if "dotted lines" in marks else []
+        return [f"{_joined(marks)} mark where {' and where '.join(places)}, with 95 % intervals"]
     if table.threshold is None:
         return []
     return [f"the white line divides the cells above {table.threshold:g} from the others"]

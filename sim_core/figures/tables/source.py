@@ -13,6 +13,7 @@ from quorumlab.sim_core.figures.words import Words
 from quorumlab.sim_core.inference.factors import PointResult, points_of
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout
+from quorumlab.sim_core.inference.thresholds.found import Boundary
 from quorumlab.sim_core.results.factor_names import names_of
 from quorumlab.sim_core.results.means.intervals import Interval, point_intervals
 from quorumlab.sim_core.results.means.survivors import lost_runs
@@ -48,6 +49,8 @@ class Source:
     """The means that the answer has computed already, by label and metric."""
     titles: Mapping[str, str] = field(default_factory=dict)
     """The titles of one figure, which take precedence over those of the study."""
+    boundaries: Sequence[Boundary] = ()
+    """The study's thresholds."""
 
     def with_titles(self, titles: Mapping[str, str]) -> Source:
         """Return the source for a figure that has titles of its own."""

@@ -13,6 +13,7 @@ import pandas as pd
 from quorumlab.sim_core.figures.tables.arrangement import Arrangement
 from quorumlab.sim_core.figures.tables.axes import Axis
 from quorumlab.sim_core.inference.sweeps.lines import Codes
+from quorumlab.sim_core.inference.thresholds.crossings import Crossing
 from quorumlab.sim_core.results.events import Values
 
 Kind = Literal[
@@ -44,6 +45,21 @@ class Entry(NamedTuple):
     def label(self) -> str:
         """Its words in the legend."""
         return self.words if self.title is None else self.title
+
+
+class CrossingMark(NamedTuple):
+    """One of the study's `thresholds` in a figure."""
+
+    cell: int
+    """A cell of its curve."""
+    entry: int
+    crossing: Crossing
+    level: float | None
+    """None where two curves cross."""
+    branch: str
+    """The same for the marks that a heat map joins."""
+    is_along_rows: bool
+    """Whether its value is one of a heat map's vertical axis."""
 
 
 @dataclass(frozen=True)
@@ -87,6 +103,7 @@ class FigureTable:
     """A description of the entries for the caption, if the axis does not name them."""
     threshold: float | None = None
     """In a heat map, the value at which a line divides the cells, such as 0 between growth and decline."""
+    crossings: tuple[CrossingMark, ...] = ()
     title_of_entries: str = ""
     """The title of the legend of the entries."""
     named_steps: tuple[tuple[float, str], ...] = ()

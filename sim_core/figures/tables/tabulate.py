@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables import distributions, values
+from quorumlab.sim_core.figures.tables.crossings import with_crossings
 from quorumlab.sim_core.figures.tables.each_run import with_dots
 from quorumlab.sim_core.figures.tables.marks import Subject
 from quorumlab.sim_core.figures.tables.over_factors import over_factors, phases, stacked_bars
@@ -53,7 +54,9 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
         )
     panels = panels_of(_with_defaults_of_kind(figure), source.settings)
     pairs = zip(_tables(panels, source), panels, strict=True)
-    return [with_words(table, panel, source) for table, panel in pairs]
+    return [
+        with_crossings(with_words(table, panel, source), panel, source) for table, panel in pairs
+    ]
 
 
 def _with_defaults_of_kind(figure: Figure) -> Figure:

@@ -3,7 +3,7 @@
 1. While a bracket has no value inside, try its middle. For a model without noise, that is bisection.
 2. A value whose side is unknown lies near the threshold, where runs show least. So test the two
    values to either side of the best guess, and give them more replicates until their sides are clear.
-   They are the ends of a bracket of about half the width, whose successor needs four times the runs.
+   They become the ends of a bracket of at most half the width.
 
 All values are multiples of the half-width, or have two digits while the bracket spans magnitudes.
 So labels stay readable, later rounds meet the same values again, and so do later studies.
@@ -17,6 +17,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Mapping
 from decimal import ROUND_DOWN, Context, Decimal
+from types import MappingProxyType
 from typing import NamedTuple
 
 from quorumlab.sim_core.inference.thresholds.crossings import (
@@ -68,7 +69,7 @@ class Search(NamedTuple):
     sides: Sides
     n_added: int = 0
     """The replicates that it has added, summed over the values."""
-    wanted: Counts = {}
+    wanted: Counts = MappingProxyType({})
     """The replicates that it is waiting for. Empty if it has ended."""
     is_at_limit: bool = False
     """Whether `max_runs` has ended it."""

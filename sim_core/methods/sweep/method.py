@@ -17,7 +17,7 @@ from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.methods.base import Method, Traits
-from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.results.records.record import metric_names

@@ -3,6 +3,8 @@
 A *line* is a set of points that differ only in `x`. It has one curve, or with `between` two.
 
     lines     sorts the points into lines, which needs no runs
+    checks    refuses mistakes before the runs
+    results   reads `y` from each run
     reading   gives the runs of each line to the rule in `inference/thresholds`
     points    makes the point for a further value of `x`
     method    a sweep that goes on with the runs that the rule asks for, if there is a `half_width`

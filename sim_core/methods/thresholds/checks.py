@@ -40,8 +40,8 @@ def check_thresholds(config: ExperimentConfig, plan: Plan) -> None:
     origins = [PointOrigin(point.parts, point.derived, point.coordinates) for point in plan.points]
     points = points_from(plan.labels, plan.values, origins, [{}] * len(origins))
     settings = {
-        point.label: settings_of_point(each.model_dump(mode="json"), point.parts)
-        for point, each in zip(plan.points, plan.configs, strict=True)
+        point.label: settings_of_point(each.model_dump(mode="json"), point.parts, values)
+        for point, each, values in zip(plan.points, plan.configs, plan.values, strict=True)
     }
     for name, asked in config.named_thresholds.items():
         with about(name):

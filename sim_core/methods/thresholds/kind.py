@@ -18,6 +18,7 @@ from quorumlab.sim_core.methods.narrator import Narrator
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.sweep.kind import SweepContinuation, SweepQuestions
 from quorumlab.sim_core.methods.thresholds.method import ThresholdMethod
+from quorumlab.sim_core.methods.thresholds.reading import searches
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import RunRow
@@ -112,7 +113,7 @@ class ThresholdNarrator(Narrator):
 
     def progress(self, so_far: History) -> tuple[str, int] | None:
         """Say how far each search has come. Nobody knows how many runs are left."""
-        readings = ThresholdMethod(self.config).readings(so_far)
+        readings = searches(self.config, so_far)
         parts = [progress_of(reading.boundary) for reading in readings if reading.requests]
         return (f"after {len(so_far.records):,} runs, {'; '.join(parts)}", 0) if parts else None
 

@@ -11,7 +11,7 @@ from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
 from quorumlab.sim_core.methods.thresholds.lines import about, key_of
 from quorumlab.sim_core.methods.thresholds.points import added_point
-from quorumlab.sim_core.methods.thresholds.reading import Reading, has_results, is_whole
+from quorumlab.sim_core.methods.thresholds.reading import is_whole, searches
 from quorumlab.sim_core.runs.planning.plan import BASE_POINT, Point
 
 
@@ -34,7 +34,7 @@ class ThresholdMethod(SweepMethod):
         points = dict(zip(so_far.labels, so_far.points, strict=True))
         counts = dict(zip(so_far.labels, so_far.counts, strict=True))
         described = {point.label: point for point in points_of(so_far.labels, so_far.records)}
-        for reading in self.readings(so_far):
+        for reading in searches(self.config, so_far):
             boundary = reading.boundary
             for request in reading.requests:
                 label = request.label
@@ -42,7 +42,11 @@ class ThresholdMethod(SweepMethod):
                     assert boundary.x is not None
                     assert boundary.asked.half_width is not None
                     key = key_of(boundary.x, described[request.beside])
-                    x = int(request.x) if is_whole(boundary.x, boundary.asked.half_width) else request.x
+                    x = (
+                        int(request.x)
+                        if is_whole(boundary.x, boundary.asked.half_width)
+                        else request.x
+                    )
                     with about(boundary.name):
                         point = added_point(self.config, points[request.beside], key, x, points)
                     # Two thresholds may ask for the same point in one round.
@@ -56,8 +60,3 @@ class ThresholdMethod(SweepMethod):
     def conclude(self, so_far: History) -> Findings:
         """Return the findings of the user's own sweep. `conclusion` adds the thresholds."""
         return super().conclude(so_far.as_given())
-
-    def readings(self, so_far: History) -> list[Reading]:
-        """Return the state of each search."""
-        names = self.config.searched_thresholds if has_results(so_far) else ()
-        return [Reading(name, self.config, so_far) for name in names]

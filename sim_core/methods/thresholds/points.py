@@ -10,6 +10,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.planning.plan import MAX_LABEL, Point
 from quorumlab.sim_core.runs.planning.point_maker import changed_settings, value_at, with_given
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
+from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, only_following
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.experiment import validated
 
@@ -31,14 +32,23 @@ def added_point(
     """
     base = config.model_dump(mode="json")
     values = base | beside.settings
+    old = beside.coordinates or Coordinates(name=beside.label)
+    label = _label(beside.label, key, old.variables.get(key, value_at(values, key)), x, taken)
+    variables = {key: x} if key in old.variables else {}
+    if recorded := beside.followers:
+        values[INTERPOLATIONS] = recorded | {"context": recorded["context"] | variables}
     try:
-        settings = changed_settings(base, validated(type(config), with_given(values, {key: x})))
+        values = with_given(values, {key: x})
+        values[INTERPOLATIONS] = only_following(values.get(INTERPOLATIONS, {}), config.drawn_keys)
+        settings = changed_settings(base, validated(type(config), values))
     except ConfigurationError as error:
         raise ConfigurationError(f"the search cannot try {key}={x}: {error}") from error
-    label = _label(beside.label, key, value_at(values, key), x, taken)
-    old = beside.coordinates or Coordinates(name=beside.label)
     coordinates = old.model_copy(
-        update={"swept": old.swept | {key: x}, "spelled": tuple(dict.fromkeys([*old.spelled, key]))}
+        update={
+            "swept": old.swept | {key: x},
+            "spelled": tuple(dict.fromkeys([*old.spelled, key])),
+            "variables": old.variables | variables,
+        }
     )
     changes = {"label": label, "settings": settings, "coordinates": coordinates, "given_runs": 0}
     return beside.model_copy(update=changes)

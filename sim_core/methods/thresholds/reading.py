@@ -51,14 +51,16 @@ class Request(NamedTuple):
 
 def is_whole(x: Factor, half_width: float) -> bool:
     """Return whether only whole numbers may be tried. A smaller half-width asks for fractions."""
-    return half_width >= 0.5 and not any(isinstance(v, float) and math.isfinite(v) for v in x.levels)
+    return half_width >= 0.5 and not any(
+        isinstance(v, float) and math.isfinite(v) for v in x.levels
+    )
 
 
 def with_thresholds(found: Findings, so_far: History, config: ExperimentConfig) -> Findings:
     """Return findings with the study's thresholds, and a warning for each that cannot be computed."""
     boundaries = []
     warnings = list(found.warnings)
-    for name in config.named_thresholds if has_results(so_far) else ():
+    for name in config.named_thresholds if _has_results(so_far) else ():
         try:
             boundaries.append(Reading(name, config, so_far).boundary)
         except ConfigurationError as error:  # the runs and all other findings must stay readable
@@ -67,7 +69,13 @@ def with_thresholds(found: Findings, so_far: History, config: ExperimentConfig) 
     return with_boundaries(found, boundaries) if boundaries else found
 
 
-def has_results(so_far: History) -> bool:
+def searches(config: ExperimentConfig, so_far: History) -> list[Reading]:
+    """Return the state of each threshold that has a `half_width`."""
+    names = config.searched_thresholds if _has_results(so_far) else ()
+    return [Reading(name, config, so_far) for name in names]
+
+
+def _has_results(so_far: History) -> bool:
     """Return whether any run has finished. Before that, the names of results are unknown."""
     return any(run.state == State.FINISHED for run in so_far.records)
 
@@ -167,7 +175,9 @@ class _LineReader:
     def if_ended(self, counts: Counts) -> Curve | None:
         """Return the samples that the rule asks for, or None if runs are missing."""
         counts = self.of_points(counts)
-        return self.samples(counts) if all(self.n_ended(x) >= n for x, n in counts.items()) else None
+        return (
+            self.samples(counts) if all(self.n_ended(x) >= n for x, n in counts.items()) else None
+        )
 
     def samples(self, counts: Counts) -> Curve:
         """Return the sample at each value of `x`, or at each time."""

@@ -71,7 +71,9 @@ def values_over_steps(
     used = [name for name in formula.operands if name in series]
     aligned = AlignedRuns(steps_of, source.finished, used)
     if not used or not all(map(aligned.has_steps, used)):
-        raise UserError(f"x: {STEP} needs a series with values at two steps or more, but {y} has none")
+        raise UserError(
+            f"x: {STEP} needs a series with values at two steps or more, but {y} has none"
+        )
     steps = aligned.grid(used)
     draws = DrawMeans(records)
     rows: dict[str, dict[int, Values]] = {}

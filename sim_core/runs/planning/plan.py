@@ -96,6 +96,8 @@ class Point(Frozen):
     coordinates: Coordinates | None = Field(None, exclude_if=lambda given: given is None)
     """The name and the swept values from which the label was made, if they are known."""
 
+    followers: SkipJsonSchema[dict[str, Any]] = Field({}, exclude_if=operator.not_)
+    """The `interpolations` that a search for thresholds needs. In `settings`, they would change the run keys."""
     given_runs: SkipJsonSchema[int | None] = Field(None, exclude_if=lambda given: given is None)
     """The replicates that the user has asked for, if results decide on further ones that no other claim may use.
 

@@ -12,7 +12,7 @@ from quorumlab.flows.speed.benchmarks.measuring import Case
 from quorumlab.flows.speed.benchmarks.samples import Reading, measure_program, run_program
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
-from tests.benchmarks.programs import everyday, pool, workloads
+from tests.benchmarks.programs import everyday, pool, thresholds, workloads
 from tests.benchmarks.programs.shapes import Shape, scaled, shapes
 
 ROOT = Path(__file__).parents[3]
@@ -65,6 +65,7 @@ class Studies(Programs):
             self._draws("draws", "s"),
             self._draws("draws_memory", "MB"),
             *self._calibrations(),
+            *map(self._threshold, thresholds.CURVES),
         ]
 
     def _tiny_shape(self, *settings: str) -> Callable[[], Reading]:
@@ -91,6 +92,16 @@ class Studies(Programs):
         reference = Case(f"pool_{shape}", "s", script, warm_up=warm_up)
         sample = partial(run_shape, shapes(self.scale)[shape], *settings, *self.overrides)
         return Case(name, "s", sample, reference, self._tiny_shape(*settings))
+
+    def _threshold(self, curve: str) -> Case:
+        """Compare the search for a threshold with an even grid. The scale shortens the runs."""
+        seconds = thresholds.SECONDS * self.scale
+        script = partial(run_module, thresholds.__name__, curve, str(seconds))
+        warm_up = partial(run_module, pool.__name__, "tiny", "1")
+        reference = Case(f"pool_grid_{curve}", "s", script, warm_up=warm_up)
+        search = *thresholds.arguments(curve, seconds), *self.overrides
+        sample = partial(run_program, *search, files=[Path(workloads.__file__)])
+        return Case(f"threshold_{curve}", "s", sample, reference, self._tiny_shape())
 
     def _driver_replicates(self) -> Reading:
         few, many = (shapes(self.scale * share)["replicates"] for share in (0.25, 1.25))

@@ -3,6 +3,7 @@
 They stand in for a user's models, and import nothing from quorumlab.
 """
 
+import math
 import time
 from random import Random
 
@@ -20,10 +21,26 @@ def queue(speed: float = 1.2, seed: int = 0, arrivals: float = 1.0) -> dict[str,
 
 def uneven(size: int = 1, seed: int = 0) -> dict[str, float]:
     """Compute for `size` x 10 ms of processor time."""
-    end = time.process_time() + size / 100
+    _compute(size / 100)
+    return {"value": size + Random(seed).random()}
+
+
+def steep(x: float = 0.5, seconds: float = 0.5, seed: int = 0) -> dict[str, float]:
+    """Return 1 with a chance that rises steeply, and passes 0.5 at 0.537."""
+    _compute(seconds)
+    return {"y": float(Random(f"{seed} {x}").random() < 1 / (1 + math.exp((0.537 - x) / 0.02)))}
+
+
+def gentle(x: float = 0.5, seconds: float = 0.5, seed: int = 0) -> dict[str, float]:
+    """Return a straight line with noise, which passes 0.5 at 0.537."""
+    _compute(seconds)
+    return {"y": Random(f"{seed} {x}").gauss(x - 0.037, 0.05)}
+
+
+def _compute(seconds: float) -> None:
+    end = time.process_time() + seconds
     while time.process_time() < end:
         pass
-    return {"value": size + Random(seed).random()}
 
 
 class Towns:

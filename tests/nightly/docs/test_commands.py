@@ -96,6 +96,8 @@ def test_all_commands_of_a_page_work(
         save_queue_model(program)
     if "flu.py:Flu" in words:
         shutil.copytree(ROOT / "docs/examples/flu", program.folder, dirs_exist_ok=True)
+    if "percolation.py:percolate" in words:
+        shutil.copy(ROOT / "docs/examples/percolation.py", program.folder)
     if page.name in WITH_PLUGINS:
         prepare_plugin_package(program)
     assert_output_is_shown(page, follow_page(program, page))

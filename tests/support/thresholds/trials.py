@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import NamedTuple
 
 import numpy as np
+
 from quorumlab.sim_core.inference.thresholds.search import Goal, Search, searched
 from quorumlab.sim_core.inference.thresholds.sides import distances, sample_of
-
 from tests.support.thresholds.curves import KnownCurve
 
 MAX_RUNS = 10_000
@@ -22,7 +22,9 @@ class Rates(NamedTuple):
     runs: float
 
 
-def trial(curve: KnownCurve, place: float, random: np.random.Generator, max_runs=MAX_RUNS) -> Search:
+def trial(
+    curve: KnownCurve, place: float, random: np.random.Generator, max_runs=MAX_RUNS
+) -> Search:
     """Return the search of one study."""
     numbers: dict[float | None, np.ndarray] = {}
 
@@ -40,7 +42,9 @@ def trial(curve: KnownCurve, place: float, random: np.random.Generator, max_runs
 
     is_whole = all(isinstance(x, int) for x in curve.grid)
     first = read(dict.fromkeys(curve.grid, curve.replicates))
-    return searched(first, read, Goal(curve.half_width, max_runs, is_whole, is_exact=curve.is_exact))
+    return searched(
+        first, read, Goal(curve.half_width, max_runs, is_whole, is_exact=curve.is_exact)
+    )
 
 
 def rates_of(curve: KnownCurve, n_trials: int, seed: int = 1, max_runs=MAX_RUNS) -> Rates:

@@ -10,6 +10,7 @@ from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.methods.search.kind import SEARCH
 from quorumlab.sim_core.methods.sensitivity.kind import SENSITIVITY_ANALYSIS
 from quorumlab.sim_core.methods.sweep.kind import SWEEP
+from quorumlab.sim_core.methods.thresholds.kind import THRESHOLDS
 from quorumlab.sim_core.methods.until.kind import UNTIL
 
 REQUIRED = {"next_round", "conclude"}
@@ -27,7 +28,7 @@ def test_method_has_three_required_members_and_few_others():
 
 @pytest.mark.parametrize(
     "kind",
-    [CALIBRATION, SEARCH, SENSITIVITY_ANALYSIS, SWEEP, UNTIL],
+    [CALIBRATION, SEARCH, SENSITIVITY_ANALYSIS, SWEEP, THRESHOLDS, UNTIL],
     ids=lambda kind: kind.method.__name__,
 )
 def test_no_kind_adds_a_member_that_the_engine_could_come_to_rely_on(kind):

@@ -1,0 +1,94 @@
+"""Draw thresholds with their intervals: as diamonds on curves, and as a boundary in a heat map."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import pandas as pd
+from matplotlib.axes import Axes
+from matplotlib.patheffects import withStroke
+
+from quorumlab.sim_core.figures.plotting.looks import NEUTRAL, Looks
+from quorumlab.sim_core.figures.tables.table import CrossingMark, FigureTable
+from quorumlab.sim_core.inference.factors import Factor
+from quorumlab.sim_core.results.events import Values
+
+LABEL = "_crossing"
+DIAMOND: dict[str, Any] = {"marker": "D", "markersize": 3.5, "markeredgewidth": 0.8, "zorder": 4}
+DOTTED: dict[str, Any] = {"color": NEUTRAL, "linewidth": 0.6, "linestyle": ":", "label": LABEL}
+
+
+def mark_crossings(axes: Axes, looks: Looks, rows: pd.DataFrame, places: Values) -> None:
+    """Mark the thresholds of a panel's curves. `places` are those of the factor's values, if `x` is one."""
+    table = looks.table
+    arrangement = table.arrangement
+    factor = None if arrangement.x is None else arrangement.layout.factors[arrangement.x]
+    marks = _in_panel(table, rows)
+    for level in {mark.level for mark in marks if mark.level is not None}:
+        axes.axhline(level, zorder=1, **DOTTED)
+    for mark in marks:
+        value, low, high = _placed(mark, factor, places)
+        if mark.level is None:
+            axes.axvspan(low, high, color=NEUTRAL, alpha=0.2, linewidth=0, zorder=0, label=LABEL)
+            axes.axvline(value, **DOTTED)
+            continue
+        own = rows[(rows["cell"] == mark.cell) & (rows["entry"] == mark.entry)]
+        colour = looks.of(looks.colour_of(own)[0], mark.entry).color
+        style = {"color": colour, "label": LABEL}
+        axes.plot([low, high], [mark.level] * 2, "|-", markersize=5, linewidth=1.0, **style)
+        axes.plot(value, mark.level, linestyle="", markerfacecolor="white", **DIAMOND, **style)
+
+
+def draw_boundary(axes: Axes, table: FigureTable, rows: pd.DataFrame, x: Values, y: Values) -> None:
+    """Join the thresholds of a heat map's rows or columns, whose values stand at `x` and `y`."""
+    arrangement = table.arrangement
+    assert arrangement.x is not None
+    assert arrangement.color is not None
+    across = arrangement.layout.factors[arrangement.x]
+    branches: dict[str, list[CrossingMark]] = {}
+    for mark in _in_panel(table, rows):
+        branches.setdefault(mark.branch, []).append(mark)
+    outline = [withStroke(linewidth=2.0, foreground="black")]
+    style: dict[str, Any] = {
+        "color": "white",
+        "linewidth": 1.0,
+        "path_effects": outline,
+        "label": LABEL,
+    }
+    for marks in branches.values():
+        cells = [mark.cell for mark in marks]
+        if marks[0].is_along_rows:
+            along, places, other, others = arrangement.color, y, across, x
+            codes = arrangement.layout.codes[cells, arrangement.x]
+        else:
+            along, places, other, others = across, x, arrangement.color, y
+            codes = arrangement.color_codes[cells]
+        numbers = np.full((len(others), 3), np.nan)  # a line without a threshold leaves a gap
+        numbers[codes] = [_placed(mark, along, places) for mark in marks]
+        order = -1 if marks[0].is_along_rows else 1
+        for (_, low, high), place in zip(numbers[codes], others[codes], strict=True):
+            axes.plot(*([low, high], [place, place])[::order], **style)
+        dashes = "-" if other.is_number else ""
+        axes.plot(*(numbers[:, 0], others)[::order], linestyle=dashes, **DIAMOND, **style)
+
+
+def _in_panel(table: FigureTable, rows: pd.DataFrame) -> Sequence[CrossingMark]:
+    cells = set(rows["cell"]) if table.crossings else set()
+    return [mark for mark in table.crossings if mark.cell in cells]
+
+
+def _placed(mark: CrossingMark, factor: Factor | None, places: Values) -> Values:
+    """Return the value and the ends on an axis, whose values may stand at 0, 1, 2 and so on."""
+    numbers = np.array(mark.crossing[:3], dtype=float)
+    if factor is None:
+        return numbers
+    levels = np.array(
+        [math.nan if level is None else level for level in factor.levels], dtype=float
+    )
+    is_finite = np.isfinite(levels)
+    if np.array_equal(levels[is_finite], places[is_finite]):
+        return numbers
+    return np.asarray(np.interp(numbers, levels[is_finite], places[is_finite]))

@@ -1,0 +1,250 @@
+"""Thresholds of whole studies, on models whose thresholds follow from their formulas."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+import quorumlab
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.tasks.history.nights import judge_night
+from tests.support.commands.inline import QUICK, call
+from tests.support.commands.projects import attempt, ran, shared_project, write
+
+MODELS = """
+import random
+
+def fire(density=0.5, wind=0, place=0.537, rule="a", seed=0):
+    noise = random.Random(f"{seed} {density}").gauss(0, 0.01)
+    return {"burnt": density - place + wind / 100 + noise, "hill": 0.05 - (density - 0.5) ** 2}
+
+def exact(size=1, double=2):
+    return {"area": size * double}
+
+def fragile(density=0.5, seed=0):
+    if 0.41 < density < 0.59:
+        raise ValueError("too near")
+    return {"burnt": density - 0.5 + random.Random(seed).gauss(0, 0.001)}
+
+class Farm:
+    def __init__(self, policy="spray", seed=0):
+        self.gain, self.profit = {"spray": (0, 12.5), "refuge": (1, 0)}[policy]
+        self.profit += random.Random(f"{seed} {policy}").gauss(0, 1)
+
+    def step(self):
+        self.profit += self.gain
+
+    def metrics(self):
+        return {"profit": self.profit}
+"""
+FILES = {"tipping.py": MODELS}
+FAST = ("isolation=none", "check_seed=false")
+FIRE = ("--model", "tipping.py:fire", "-m", "parameters.density=0.2,0.4,0.6,0.8", *FAST)
+EXACT = ("--model", "tipping.py:exact", "-m", "parameters.size=1,1000", *FAST)
+WINDS = (*FIRE, "parameters.wind=0,10", "experiment.replicates=6")
+STORED = "thresholds.critical={x: density, y: burnt, level: 0}"
+SEARCHED = "thresholds.critical={x: density, y: burnt, level: 0, half_width: 0.02}"
+TRUTHS = [0.537, 0.437]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _project(tmp_path_factory):
+    with shared_project(tmp_path_factory, FILES):
+        yield
+
+
+@pytest.fixture(scope="module")
+def searched():
+    return ran(*WINDS, SEARCHED, name="searched")
+
+
+def covers(frame, truths):
+    return ((frame["low"] <= truths) & (frame["high"] >= truths)).all()
+
+
+def test_stored_runs_give_the_gap_around_each_crossing(searched):
+    hill = "thresholds.hill={x: density, y: 100 * hill, level: 0, where: {wind: 0}}"
+    never = "thresholds.never={x: density, y: burnt, level: 5, where: {wind: 0}}"
+    found = ran(*WINDS, STORED, hill, never, name="stored")
+    assert "48 of 48 runs finished (48 reused)" in found.said
+    results = quorumlab.load("stored")
+    frame = results.thresholds.set_index("name")
+    assert list(frame) == ["wind", "value", "low", "high"]
+    assert frame.loc["critical", "value"].tolist() == pytest.approx(TRUTHS, abs=0.02)
+    assert frame.loc["critical", ["low", "high"]].to_numpy().tolist() == [[0.4, 0.6]] * 2
+    assert frame.loc["never"].isna().all()
+    assert results.answer.splitlines()[2:4] == [
+        "100 * hill rises above 0 at density 0.30 (0.2 to 0.4) and falls below it at 0.70 (0.6 to 0.8)",
+        "burnt stays below 5",
+    ]
+
+
+def test_search_narrows_each_threshold(searched):
+    frame = quorumlab.load("searched").thresholds
+    assert covers(frame, TRUTHS)
+    assert (frame["high"] - frame["low"]).max() <= 0.04 + 1e-9
+    assert f"critical took {len(searched.runs) - 48} further runs" in searched.said
+    assert "after 48 runs, critical is at 0.4 to 0.6" in searched.said
+
+
+def test_other_claims_and_figures_use_only_the_given_runs(searched):
+    ran(*WINDS, name="plain")
+    plain, results = map(quorumlab.load, ("plain", "searched"))
+    assert results.answer.splitlines()[2:] == plain.answer.splitlines()[1:]
+    assert results.compare().equals(plain.compare())
+    axes = results.figure(x="density", y="burnt", color="wind").axes[0]
+    diamonds = [line.get_xydata()[0] for line in axes.lines if line.get_marker() == "D"]
+    assert [tuple(place) for place in diamonds] == [(x, 0) for x in results.thresholds["value"]]
+    assert max(len(line.get_xdata()) for line in axes.lines) == 4
+
+
+@pytest.mark.nightly
+def test_heat_map_has_the_boundary_and_an_average_has_no_mark(searched):
+    results = quorumlab.load("searched")
+
+    def diamonds(**fields):
+        lines = results.figure(y="burnt", **fields).axes[0].lines
+        return [line.get_xydata().tolist() for line in lines if line.get_marker() == "D"]
+
+    boundary = results.thresholds[["value", "wind"]].to_numpy()
+    assert diamonds(x="density", color="wind", kind="heatmap") == [boundary.tolist()]
+    assert diamonds(x="wind", color="density", kind="heatmap") == [boundary[:, ::-1].tolist()]
+    assert diamonds(x="density") == []
+
+
+@pytest.mark.nightly
+def test_result_does_not_depend_on_earlier_searches(searched):
+    ran(*WINDS, name="grown")
+    ran(*WINDS, SEARCHED.replace("0.02", "0.013"), name="grown")
+    ran(*WINDS, SEARCHED, name="grown")
+    assert quorumlab.load("grown").thresholds.equals(quorumlab.load("searched").thresholds)
+    assert call("resume", "grown", "experiment.replicates=8").code == 0
+    assert covers(quorumlab.load("grown").thresholds, TRUTHS)
+
+
+@pytest.mark.nightly
+def test_model_without_noise_runs_each_whole_number_once():
+    settings = [f"{key}={value}" for key, value in QUICK.items()]
+    results = quorumlab.run(
+        *EXACT[2:4],
+        "parameters.double='${calc:2 * ${parameters.size}}'",
+        "thresholds.side={x: size, y: area, level: 5000.5, half_width: 0.5}",
+        *settings,
+        model="tipping.py:exact",
+    )
+    assert results.thresholds[["low", "high"]].to_numpy().tolist() == [[50, 51]]
+    assert len(results.runs) == len(results.means) <= 14
+
+
+@pytest.mark.nightly
+def test_search_moves_a_variable_that_the_model_does_not_receive():
+    derived = "+dry=0.2,0.8", "parameters.density='${calc:1 - ${dry}}'", "experiment.replicates=6"
+    plain = ran(*FIRE[:3], *FAST, *derived, name="dry")
+    found = ran(*FIRE[:3], *FAST, *derived, SEARCHED.replace("density", "dry"), name="dry")
+    assert set(plain.keys) < set(found.keys)
+    frame = quorumlab.load("dry").thresholds
+    assert covers(frame, 1 - 0.537)
+    assert (frame["high"] - frame["low"]).item() <= 0.04 + 1e-9
+
+
+def test_two_curves_cross_over_time():
+    between = "between: {policy: [refuge, spray]}"
+    ran(
+        *("--model", "tipping.py:Farm", "-m", "parameters.policy=spray,refuge", *FAST),
+        *("simulation.steps=25", "experiment.replicates=4", "output.time.unit=year"),
+        f"thresholds.horizon={{x: step, y: profit, {between}, half_width: 1}}",
+        name="farm",
+    )
+    results = quorumlab.load("farm")
+    assert covers(results.thresholds, 12.5)
+    assert (results.thresholds["high"] - results.thresholds["low"]).item() <= 2
+    assert (
+        "profit with policy refuge rises above that with policy spray at year 12." in results.answer
+    )
+
+
+@pytest.mark.nightly
+def test_failed_runs_leave_the_wider_interval():
+    arguments = "--model", "tipping.py:fragile", *FIRE[2:], "experiment.replicates=5"
+    done = attempt(*arguments, SEARCHED, "experiment.name=fragile")
+    assert done.code == 1
+    results = quorumlab.load("fragile")
+    assert results.thresholds[["low", "high"]].to_numpy().tolist() == [[0.4, 0.6]]
+    assert "points with a failed run are left out" in results.answer
+
+
+@pytest.mark.parametrize(
+    ("arguments", "words"),
+    [
+        (["thresholds.a={x: densty, y: burnt, level: 0}"], "no factor 'densty'"),
+        (["parameters.rule=a,b", "thresholds.a={x: rule, y: burnt, level: 0}"], "a numeric factor"),
+        ([SEARCHED.replace("0.02", "0")], "thresholds.critical.half_width"),
+        (["thresholds.a={x: density, y: burnt}"], "give either level"),
+        (["thresholds.a={x: density, y: burnt, between: {wind: [0]}}"], "with two values"),
+        ([SEARCHED, "experiment.seeds=[1,2]"], "not possible with experiment.seeds"),
+    ],
+)
+def test_mistake_is_refused_before_the_runs(arguments, words):
+    done = attempt(*FIRE, *arguments, "experiment.name=refused")
+    assert done.code == 2
+    assert words in done.err
+    assert not Path("workspace/experiments/refused").exists()
+
+
+@pytest.mark.nightly
+def test_unknown_result_is_an_error_of_the_command():
+    done = attempt(*FIRE, STORED.replace("burnt", "burnd"))
+    assert done.code == 2
+    assert "thresholds.critical.y: no metric 'burnd'" in done.err
+
+
+@pytest.mark.nightly
+def test_scheduled_study_reports_a_moved_threshold():
+    def night(name, place):
+        ran(*FIRE, f"parameters.place={place}", "experiment.replicates=6", SEARCHED, name=name)
+        with opened(Path("workspace")) as (workspace, ledger):
+            return judge_night(workspace, ledger, "fire", quorumlab.load(name).config)
+
+    night("monday", 0.45)
+    assert "threshold" not in " ".join(night("tuesday", 0.451).statements)
+    moved = night("wednesday", 0.55)
+    assert moved.status == "changed"
+    assert moved.statements[0].startswith("the threshold critical has moved from density 0.45")
+
+
+@pytest.mark.nightly
+def test_report_paper_and_mlflow_have_the_thresholds():
+    from mlflow import MlflowClient
+
+    ran(*WINDS, SEARCHED, "output.tables=true", "tracking=mlflow_local", name="shown")
+    folder = Path("workspace/experiments/shown")
+    assert "Where burnt passes 0" in (folder / "report.html").read_text()
+    assert "Where burnt passes 0" in (folder / "paper/tables.md").read_text()
+    assert "interval of a threshold" in (folder / "paper/methods.md").read_text()
+    (database,) = Path("workspace").rglob("mlflow.db")
+    client = MlflowClient(f"sqlite:///{database.absolute()}")
+    ids = [each.experiment_id for each in client.search_experiments()]
+    (run,) = client.search_runs(ids, "attributes.run_name = 'shown'")
+    row = quorumlab.load("shown").thresholds.iloc[1]
+    key = "threshold/critical/wind-10"
+    numbers = [run.data.metrics[key + ending] for ending in ("", "_ci_low", "_ci_high")]
+    assert numbers == row[["value", "low", "high"]].tolist()
+
+
+@pytest.mark.nightly
+def test_kills_and_ray_give_the_same_runs_and_thresholds(program, monkeypatch):
+    monkeypatch.chdir(program.folder)
+    write(FILES)
+    expected = ran(*WINDS, SEARCHED, "workspace=workspace", name="fire").runs
+    thresholds = quorumlab.load("fire", workspace="workspace").thresholds
+    shutil.rmtree("workspace")
+    quiet = "orchestrator=none", "tracking=off", "output.plots=false", "experiment.name=fire"
+    program.kill_at("commit.rows", 60, "run", *WINDS, SEARCHED, *quiet, "executor=processes")
+    done = program.run("resume", "fire", "executor=ray_local")
+    assert done.returncode == 0, done.stderr
+    summary = json.loads((program.workspace / "experiments/fire/summary.json").read_text())
+    assert [(run["label"], run["ledger_head"]) for run in summary["runs"]] == [
+        (run["label"], run["ledger_head"]) for run in expected
+    ]
+    assert quorumlab.load("fire", workspace=program.workspace).thresholds.equals(thresholds)
