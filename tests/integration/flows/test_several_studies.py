@@ -100,7 +100,8 @@ def test_each_study_gives_what_it_gives_alone_and_the_last_line_compares_them(tm
     assert words[:3] == ["compare", fine.name, coarse.name]
     compared = call(*words, "--csv", str(tmp_path / "rows.csv"), columns=400)
     assert "outcomes left out: load" in compared.out
-    assert column(tmp_path / "rows.csv", "mean") == [20, 20, 40]  # km / 2, after fine's first point
+    means = column(tmp_path / "rows.csv", "mean")  # after fine's first point
+    assert (means[::2], means[1::2]) == ([40, 40, 80], [20, 20, 40])  # the figures' km, and km / 2
 
 
 def test_other_sweeps_apply_to_each_study_and_a_failure_stops_no_other(tmp_path):
