@@ -184,7 +184,7 @@ def _summary(boundary: Boundary) -> str:
         with_interval(crossing) + where_of(boundary, line)
         for crossing, line in (end(found, key=lambda pair: pair[0]) for end in (min, max))
     )
-    places = f"from {lowest} to {highest}" if found[1:] else lowest
+    places = f"{lowest}, up to {highest}" if found[1:] else lowest
     rest = f", and not clearly for {n_without} {of_all}" if n_without else ""
     return f"{_subject(boundary)} passes {_target(boundary)} at {boundary.x_name} {places}{rest}"
 
