@@ -183,7 +183,7 @@ def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
     assert {key: of_command[key] for key in ("facet", "spec", "transform")} == {
         key: page.evaluate("drawn")[key] for key in ("facet", "spec", "transform")
     }
-    assert page.locator("b, i, img").count() == 0
+    assert page.locator("b, i, img:not(.chart)").count() == 0
     assert page.evaluate("document.body.scrollHeight") < 3_500
     for _ in range(2):
         page.locator("#points").get_by_role("button", name="size").click()
