@@ -56,6 +56,8 @@ class SweepMethod(Method):
     def conclude(self, so_far: History) -> Findings:
         """Say how the results depend on the factors, or how named points compare."""
         where = self.config.comparison.where
+        if self.config.row_columns and not any(run.whole for run in so_far.records):
+            where = {}  # no run has shown the rows that the slice may name
         so_far = so_far.within(where)
         question = self._question(so_far)
         return of_slice(self._concluded(so_far, question and replace(question, where={})), where)

@@ -247,6 +247,12 @@ def test_settings_that_do_not_fit_the_rows_are_refused(model, settings, problem)
     assert (done.code, problem in done.err) == (2, True), done.err
 
 
+def test_slice_of_rows_does_not_hide_that_all_runs_have_failed():
+    failing = "parameters.size=50", "experiment.seeds=[5]", "experiment.replicates=1"
+    done = attempt("--model", "models.py:fragile", *failing, WITHIN, "comparison.where.rule=fixed")
+    assert "1 failed of 1 runs" in done.err
+
+
 def test_stopping_rule_is_refused():
     until = "experiment.until={metrics: [delay], half_width: 1}"
     done = attempt("--model", "models.py:trial", WITHIN, until)
