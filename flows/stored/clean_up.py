@@ -63,7 +63,7 @@ REPORT = "clean-up.json"
 MEGABYTE = 1024 * 1024
 HOUR = 3_600
 UNFINISHED_OF_MLFLOW = "mlflow.new.db"
-DERIVED = ("plots", "runs.parquet", "steps.parquet", "report.html")
+DERIVED = ("plots", "results.csv", "runs.parquet", "steps.parquet", "report.html")
 """Files of an experiment that `quorumlab resume` regenerates from the ledger."""
 
 

@@ -25,6 +25,7 @@ from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
 from quorumlab.sim_core.runs.points.slices import PART, equal_levels
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
+from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 
 ROLES = ("x", "y", "color")
 """In a figure's own `titles`, these keys stand for its axes and its legend."""
@@ -130,6 +131,11 @@ class Words:
         given = self._given([name])
         if given is not None:
             return given
+        if name in (lists := lists_in(name)):  # the items have the words of their list
+            items = lists[name]
+            meaning = self.meanings.declared.get(items, Metric())
+            words = _with_unit(meaning.title or in_words(items), meaning.unit if with_unit else "")
+            return self.meanings.titles.get(items, words)
         meaning = self.meanings.of(name)
         outcome = self.meanings.outcome(name)
         # quorumlab may have chosen the outcome, such as the peak of a series.

@@ -21,11 +21,14 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.settings.metrics.of_figures import lists_in, operands_in
 from quorumlab.sim_core.settings.titles import Titles
 from quorumlab.sim_core.text.escaping import yaml_line
 
 SECTION = "figures"
 STEP = "step"
+LINEAR = "none"
+"""The value of `log` for linear axes. Without a value, the scales are chosen from the numbers."""
 MAX_FIGURES = 50
 SETTINGS_FILE = "matplotlibrc"
 """The file in a project that sets the size and fonts of its figures."""
@@ -50,9 +53,9 @@ class Figure(Frozen):
     """What a chart shows. The field names follow seaborn and Altair."""
 
     x: str | None = None
-    """A factor, `step`, a model's own clock, or an outcome. The default is the strongest factor that has no other role."""
+    """A factor, `step` or a formula of it, a model's own clock, or an outcome. The default is the strongest factor that has no other role."""
     y: Names = Field((), max_length=12)
-    """An outcome, an expression, a series or a formula, or a list of them. The default is the first outcome."""
+    """An outcome, an expression, a series or a formula, or a list of them. `each(NAME)` gives a `box` or an `ecdf` all items of a list. The default is the first outcome."""
     color: Names = Field((), max_length=3)
     """The factors that give each curve its colour, or `part`. In a heat map, the factor of the rows."""
     facet: Names = Field((), max_length=2)
@@ -64,8 +67,8 @@ class Figure(Frozen):
     """The values of the control. Each point's mean is divided by the mean of its control."""
     kind: Literal["line", "heatmap", "box", "ecdf", "shares", "bar", "runs"] | None = None
     """The kind of chart. By default, quorumlab chooses it from the other fields."""
-    log: Annotated[tuple[Literal["x", "y"], ...], BeforeValidator(_as_axes)] = ()
-    """The logarithmic axes: `x`, `y` or `both`. By default, axes are logarithmic if their values need it."""
+    log: Annotated[tuple[Literal["x", "y", "none"], ...], BeforeValidator(_as_axes)] = ()
+    """The logarithmic axes: `x`, `y`, `both` or `none`. The others are linear. By default, axes are logarithmic if their values need it."""
     estimator: Literal["mean", "median", "sd", "rms"] | None = Field(None, exclude_if=not_)
     """What is computed over the runs of a point. The default is the mean."""
     errorbar: Literal["ci", "sd", "range", "none"] | None = Field(None, exclude_if=not_)
@@ -74,18 +77,45 @@ class Figure(Frozen):
     titles: Titles = Field({}, exclude_if=not_)
     """Titles for this figure alone. The keys `x`, `y` and `color` name its axes and its legend."""
 
+    @property
+    def is_over_steps(self) -> bool:
+        """Whether `x` is the step, or a formula of it."""
+        return self.x is not None and STEP in operands_in(self.x)
+
+    @property
+    def has_log(self) -> bool:
+        """Whether a logarithmic axis is asked for."""
+        return bool(self.log) and LINEAR not in self.log
+
+    @model_validator(mode="after")
+    def _check_log(self) -> Figure:
+        if LINEAR in self.log and len(self.log) > 1:
+            raise ValueError("log: none makes all axes linear, so it cannot stand beside an axis")
+        return self
+
+    @model_validator(mode="after")
+    def _check_observations(self) -> Figure:
+        is_distribution = self.kind in ("box", "ecdf")
+        for text in filter(None, (self.x, *(() if is_distribution else self.y))):
+            for operand, name in lists_in(text).items():
+                raise ValueError(
+                    f"{operand} has many values in each run, so it can only be the y of kind: box "
+                    f"or ecdf. For one value of each run, use mean({name})"
+                )
+        return self
+
     @model_validator(mode="after")
     def _check_kind(self) -> Figure:
-        if self.x == STEP and self.kind in ("heatmap", "box", "ecdf", "bar"):
+        if self.is_over_steps and self.kind in ("heatmap", "box", "ecdf", "bar"):
             raise ValueError(
-                f"x: step cannot be drawn as {self.kind}. Use kind: line, runs or shares"
+                f"x: {self.x} cannot be drawn as {self.kind}. Use kind: line, runs or shares"
             )
         if self.kind == "ecdf" and self.x is not None:
             raise ValueError(
                 "an ecdf has the values of y on its horizontal axis, so x cannot be set. Give "
                 "that factor as color instead"
             )
-        if self.kind == "shares" and (self.color or self.relative_to or self.log):
+        if self.kind == "shares" and (self.color or self.relative_to or self.has_log):
             raise ValueError(
                 "kind: shares does not support color, relative_to or log. To show another factor, "
                 "use facet"

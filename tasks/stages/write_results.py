@@ -37,7 +37,7 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS, project_of
 from quorumlab.tasks.report.drawing.study_figures import Picture, draw_defaults, draw_figures
 from quorumlab.tasks.report.files.json_files import reading_json, write_json
-from quorumlab.tasks.report.files.result_folder import PAGE, VERDICT, ResultFolder
+from quorumlab.tasks.report.files.result_folder import PAGE, SPREADSHEET, VERDICT, ResultFolder
 from quorumlab.tasks.report.page import report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.session import Session
@@ -152,7 +152,7 @@ def _withdraw_earlier_result(session: Session) -> None:
     results = ResultFolder(session.folder)
     results.withdraw([SUMMARY])
     if session.config.output.tables:
-        results.withdraw([PAGE, RUNS, STEPS])
+        results.withdraw([PAGE, SPREADSHEET, RUNS, STEPS])
         results.keep_data_sets((), session.warn)
 
 
@@ -251,6 +251,7 @@ def _write_figures(
 
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
+    from quorumlab.sim_core.results.views.spreadsheet import results_csv
 
     runs = session.folder / RUNS
     steps = session.folder / STEPS
@@ -258,7 +259,10 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     with writing_whole(runs) as file:
         outcome.results.runs.to_parquet(file, index=False)
     write_steps(steps, partial(steps_in_parts, session.ledger, records), records)
-    return [runs, steps]
+    spreadsheet = session.folder / SPREADSHEET
+    with writing_whole(spreadsheet) as file:
+        file.writelines(text.encode(errors="backslashreplace") for text in results_csv(records))
+    return [spreadsheet, runs, steps]
 
 
 def _write_data_sets(session: Session, outcome: Outcome) -> list[Path]:

@@ -193,7 +193,7 @@ class Results(RunData, ResultCharts):
                 factors.
             kind: `"line"`, `"bar"`, `"runs"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. The
                 default depends on the other arguments.
-            log: The axes with a logarithmic scale: `"x"`, `"y"` or `"both"`.
+            log: The axes with a logarithmic scale: `"x"`, `"y"`, `"both"` or `"none"`.
             estimator: What is computed over the runs of a point: `"mean"` (the default),
                 `"median"`, `"sd"` or `"rms"`.
             errorbar: `"ci"` for the 95 % interval (the default), `"sd"`, `"range"` or `"none"`.

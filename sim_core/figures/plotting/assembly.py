@@ -183,7 +183,6 @@ def _draw_table(
     if shades is None:
         _set_limits(all_axes[0], table)
         scales.fit_logarithmic_ticks(all_axes[0].yaxis, size[1])
-    if table.arrangement.x is None:
         scales.fit_logarithmic_ticks(all_axes[0].xaxis, size[0])
     scales.keep_numbers_apart(all_axes[0].xaxis, size[0])
     height = size[1] * len({slot.row for slot in slots})
@@ -210,7 +209,9 @@ def _panel(axes: Axes, looks: Looks, inches: float) -> Panel:
         return Panel(axes, table, looks, np.empty(0), has_names=False)
     factor = arrangement.layout.factors[arrangement.x]
     if table.x_axis is None or table.kind in ("columns", "bars", "boxes"):
-        return Panel(axes, table, looks, scales.place_names(axes, "x", factor, inches), True)
+        return Panel(
+            axes, table, looks, scales.place_names(axes, "x", factor, inches, keeps=True), True
+        )
     places = scales.place_numbers(axes, "x", factor, table.x_axis, inches)
     return Panel(axes, table, looks, places, has_names=False)
 

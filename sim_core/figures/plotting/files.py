@@ -51,7 +51,7 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
     for suffix in suffixes:
         file = io.BytesIO()
         metadata = {"Title": printable(title), **WITHOUT_DATE[suffix]}
-        with mpl.rc_context(font_settings(figure, suffix)):
+        with mpl.rc_context(font_settings(figure, suffix)), _without_dates_of_fonts():
             Figure.savefig(figure, file, format=suffix[1:], metadata=metadata, **options)
         content = file.getvalue()
         # Like our other SVG files, it begins with its element, so that a page can include it.
@@ -65,8 +65,24 @@ def embed_fonts(figure: Figure) -> None:
 
 
 def _save(figure: Figure, fonttype: int, *arguments: Any, **options: Any) -> None:
-    with mpl.rc_context({"pdf.fonttype": TYPE_3 if cff_fonts(figure) else fonttype}):
+    settings: dict[Any, Any] = {"pdf.fonttype": TYPE_3 if cff_fonts(figure) else fonttype}
+    with mpl.rc_context(settings), _without_dates_of_fonts():
         Figure.savefig(figure, *arguments, **options)
+
+
+@contextmanager
+def _without_dates_of_fonts() -> Iterator[None]:
+    """Keep fontTools from warning that Matplotlib's own fonts for formulas have odd dates."""
+
+    def is_kept(record: logging.LogRecord) -> bool:
+        return "timestamp" not in record.getMessage()
+
+    logger = logging.getLogger("fontTools.ttLib.tables._h_e_a_d")
+    logger.addFilter(is_kept)
+    try:
+        yield
+    finally:
+        logger.removeFilter(is_kept)
 
 
 def _lift_headings(axes: Axes, figure: Figure) -> None:

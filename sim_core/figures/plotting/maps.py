@@ -32,6 +32,8 @@ from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.results.events import Values
 
 BORDER: dict[str, Any] = {"color": "white", "linewidth": 1.2}
+EITHER = (False, True)
+"""Whether an axis is logarithmic, if the figure does not say."""
 NARROWEST = 0.5
 """The least `_evenness` of values that stand at their true places."""
 
@@ -65,9 +67,16 @@ def draw_map(
     arrangement = table.arrangement
     assert arrangement.x is not None
     assert arrangement.color is not None
-    y, y_edges = _cells(axes, "y", arrangement.color, size[1])
+    log = looks.table.log
+    y, y_edges = _cells(axes, "y", arrangement.color, size[1], (False,) if log else EITHER)
     width = width_beside_labels(axes, size[0])
-    x, x_edges = _cells(axes, "x", arrangement.layout.factors[arrangement.x], width)
+    x, x_edges = _cells(
+        axes,
+        "x",
+        arrangement.layout.factors[arrangement.x],
+        width,
+        ("x" in log,) if log else EITHER,
+    )
     across = arrangement.layout.codes[rows["cell"], arrangement.x]
     down = arrangement.color_codes[rows["cell"]]
     values = np.full((len(y), len(x)), np.nan)
@@ -109,17 +118,23 @@ def _draw_border(axes: Axes, x: Values, y: Values, is_above: Values) -> None:
     axes.add_collection(LineCollection(edges, label="_threshold", capstyle="projecting", **BORDER))
 
 
-def _cells(axes: Axes, name: str, factor: Factor, inches: float) -> tuple[Values, Values]:
-    """Return the places of a factor's values along one axis, and the edges of their cells."""
+def _cells(
+    axes: Axes, name: str, factor: Factor, inches: float, may_be_log: tuple[bool, ...]
+) -> tuple[Values, Values]:
+    """Return the places of a factor's values along one axis, and the edges of their cells.
+
+    The cells are equally wide if the values are too uneven on each scale that `may_be_log` allows.
+    """
     if has_axis(factor) and len(factor.levels) > 1:
         levels = np.array(factor.levels, dtype=float)
-        evenness = {False: _evenness(levels)}
-        if levels[0] > 0:
-            evenness[True] = _evenness(np.log(levels))
-        is_log = max(evenness, key=evenness.__getitem__)
+        evenness = {
+            False: _evenness(levels),
+            True: _evenness(np.log(levels)) if levels[0] > 0 else 0,
+        }
+        is_log = max(may_be_log, key=evenness.__getitem__)
         if evenness[is_log] >= NARROWEST:
             axis = number_axis("", levels, is_log=is_log)
-            place_numbers(axes, name, factor, axis, inches * (1 - 1 / len(levels)))
+            place_numbers(axes, name, factor, axis, inches * (1 - 1 / len(levels)), are_cells=True)
             return levels, np.exp(_edges(np.log(levels))) if is_log else _edges(levels)
     places = place_names(axes, name, factor, inches)
     return places, np.append(places - 0.5, places[-1] + 0.5)

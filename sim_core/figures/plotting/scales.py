@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import Any
 
@@ -70,8 +70,26 @@ def norm_of(axis: Axis, values: Values) -> colors.Normalize:
     return colors.LogNorm(**ends) if axis.scale == "log" else colors.Normalize(**ends)
 
 
-def place_numbers(axes: Axes, name: str, factor: Factor, axis: Axis, inches: float) -> Values:
+class _Labelled(ticker.FixedLocator):
+    """Ticks that know their labels, so that a second drawing on the same axes can keep them."""
+
+    def __init__(self, labels: Mapping[float, str], stride: int = 1) -> None:
+        super().__init__(list(labels)[::stride])
+        self.labels = labels
+
+
+def _earlier_labels(drawn: DrawnAxis) -> dict[float, str]:
+    locator = drawn.get_major_locator()
+    return dict(locator.labels) if isinstance(locator, _Labelled) else {}
+
+
+def place_numbers(
+    axes: Axes, name: str, factor: Factor, axis: Axis, inches: float, *, are_cells: bool = False
+) -> Values:
     """Put a factor's values at their true distances, and return their places.
+
+    The ticks are round numbers, which also suit whatever is drawn on the axes later. Only values with
+    titles, and a few cells of a heat map, get ticks of their own.
 
     Args:
         axes: The axes of the panel.
@@ -79,22 +97,27 @@ def place_numbers(axes: Axes, name: str, factor: Factor, axis: Axis, inches: flo
         factor: The factor, whose values are numbers.
         axis: The scale and the ticks.
         inches: The approximate length of the axis.
+        are_cells: Whether the values are the middles of cells.
     """
-    set_scale(axes, name, axis)
     drawn = getattr(axes, f"{name}axis")
+    earlier = _earlier_labels(drawn)
+    set_scale(axes, name, axis)
     levels = np.array(factor.levels, dtype=float)
-    labels = [factor.label(level) for level in factor.levels]
-    positions = drawn.get_transform().transform(levels)
-    narrowest = np.diff(positions).min() / np.ptp(positions) if len(levels) > 1 else 1.0
+    own = {float(level): _with_minus(factor.label(level)) for level in factor.levels}
+    ticks = dict(sorted((own | earlier).items()))
+    places = np.array([*ticks])
+    labels = [*ticks.values()]
+    positions = drawn.get_transform().transform(places)
+    narrowest = np.diff(positions).min() / np.ptp(positions) if len(places) > 1 else 1.0
     needed = 1 + max(map(len, labels)) if name == "x" else 3
-    has_room = characters_in(narrowest * inches) >= needed and len(levels) <= MOST_LEVEL_TICKS
-    if factor.titles_of_values or has_room:
-        labels = list(map(_with_minus, labels))
-        if factor.titles_of_values:
-            gap = narrowest * inches * (BETWEEN_MARGINS if name == "x" else 1)
-            _set_names(drawn, levels, labels, characters_in(gap, f"{name}tick.labelsize"))
-        else:
-            drawn.set_ticks(levels, list(map(lettered, labels)))
+    has_room = characters_in(narrowest * inches) >= needed and len(places) <= MOST_LEVEL_TICKS
+    if factor.titles_of_values or earlier:
+        gap = narrowest * inches * (BETWEEN_MARGINS if name == "x" else 1)
+        _set_names(drawn, places, labels, characters_in(gap, f"{name}tick.labelsize"))
+        drawn.set_major_locator(_Labelled(ticks))
+        drawn.set_minor_locator(ticker.NullLocator())
+    elif are_cells and has_room:
+        drawn.set_ticks(places, list(map(lettered, labels)))
         drawn.set_minor_locator(ticker.NullLocator())
     elif axis.scale == "linear" and (levels == levels.round()).all():
         use_whole_ticks(drawn)
@@ -106,7 +129,9 @@ def use_whole_ticks(drawn: DrawnAxis) -> None:
     drawn.set_major_locator(ticker.MaxNLocator("auto", steps=[1, 2, 5, 10], integer=True))
 
 
-def place_names(axes: Axes, name: str, factor: Factor, inches: float) -> Values:
+def place_names(
+    axes: Axes, name: str, factor: Factor, inches: float, *, keeps: bool = False
+) -> Values:
     """Put a factor's values at 0, 1, 2 and so on, and return these places.
 
     Labels that do not fit side by side are wrapped or slanted. Of many numbers, only some get a label.
@@ -116,21 +141,27 @@ def place_names(axes: Axes, name: str, factor: Factor, inches: float) -> Values:
         name: `"x"` or `"y"`.
         factor: The factor whose values label the axis.
         inches: The approximate length of the axis.
+        keeps: Whether the values of an earlier drawing keep their places. New values follow them.
     """
     drawn = getattr(axes, f"{name}axis")
-    places = np.arange(len(factor.levels), dtype=float)
-    labels = [factor.label(level) for level in factor.levels]
-    room = characters_in(inches, f"{name}tick.labelsize")
+    own = [factor.label(level) for level in factor.levels]
     if factor.is_number:
-        labels = list(map(_with_minus, labels))
+        own = list(map(_with_minus, own))
+    earlier = [*_earlier_labels(drawn).values()] if keeps else []
+    is_extended = bool(earlier) and earlier != own
+    labels = [*dict.fromkeys([*earlier, *own])] if is_extended else own
+    places = np.arange(len(labels), dtype=float)
+    room = characters_in(inches, f"{name}tick.labelsize")
+    stride = 1
     if factor.is_number and not factor.titles_of_values:
         needed = max(map(len, labels)) + 1 if name == "x" else 3
         stride = math.ceil(len(labels) * needed / max(1, room))
         drawn.set_ticks(places[::stride], list(map(lettered, labels[::stride])))
     else:
         _set_names(drawn, places, labels, room // len(labels))
+    drawn.set_major_locator(_Labelled(dict(zip(places.tolist(), labels, strict=True)), stride))
     getattr(axes, f"set_{name}lim")(-0.5, len(places) - 0.5)
-    return places
+    return places[list(map(labels.index, own))] if is_extended else places
 
 
 def _set_names(drawn: DrawnAxis, places: Values, labels: Sequence[str], gap: int) -> None:
@@ -201,12 +232,12 @@ def keep_numbers_apart(drawn: DrawnAxis, inches: float) -> None:
 
 def fit_logarithmic_ticks(drawn: DrawnAxis, inches: float) -> None:
     """Spread the ticks of a logarithmic axis between its final limits, and remove those that would touch."""
-    if drawn.get_scale() == "linear" or not isinstance(
-        drawn.get_major_locator(), ticker.FixedLocator
-    ):
+    if drawn.get_scale() == "linear" or type(drawn.get_major_locator()) is not ticker.FixedLocator:
         return
     if drawn.get_scale() == "log":  # error bars and the feet of bars may have widened it
-        set_ticks(drawn, number_axis("", np.array(drawn.get_view_interval()), is_log=True))
+        axis = number_axis("", np.array(drawn.get_view_interval()), is_log=True)
+        set_ticks(drawn, axis)
+        drawn.set_major_locator(ticker.FixedLocator(axis.ticks))
     ticks = drawn.get_majorticklocs()
     scaled = drawn.get_transform().transform
     room = characters_in(inches, "xtick.labelsize") / np.ptp(scaled(drawn.get_view_interval()))

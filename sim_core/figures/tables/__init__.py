@@ -26,7 +26,8 @@ The order of events
 3. `entry_means` or `point_courses` computes the numbers of each cell, and `marks` averages cells into marks.
    `entry_means` passes plain tables, such as the `run_values`, to the statistics in `point_means`.
    The module of the kind makes the rows: `over_factors`, `over_steps`, `over_outcome` or `distributions`.
-   `each_run` adds the rows of single runs.
+   `each_run` adds the rows of single runs. `observations` reads the values of a distribution,
+   `running_means` adds series, and `step_formulas` moves the steps of a finished time course.
 4. `axes` chooses scales and ticks, and `wording` the words. The result is a `table.FigureTable`, from which
    `captions` makes the caption.
 

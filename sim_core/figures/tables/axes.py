@@ -151,13 +151,14 @@ def has_axis(factor: Factor) -> bool:
     return factor.is_number and all(map(math.isfinite, factor.levels))
 
 
-def factor_axis(factor: Factor, *, is_log: bool = False) -> Axis:
+def factor_axis(factor: Factor, *, is_log: bool | None = None) -> Axis:
     """Return the axis of a factor for which `has_axis` is true.
 
-    The axis is logarithmic if `is_log` is set, or if that spreads the values more evenly.
+    Without `is_log`, the axis is logarithmic if that spreads the values more evenly.
     """
     levels = np.array(factor.levels, dtype=np.float64)
-    axis = number_axis(factor.heading, levels, is_log=is_log or _suits_logarithms(levels))
+    is_log = _suits_logarithms(levels) if is_log is None else is_log
+    axis = number_axis(factor.heading, levels, is_log=is_log)
     # A 0 then stands about as far from the next value as that value from its own neighbour.
     return replace(axis, linear_up_to=axis.linear_up_to / 4)
 

@@ -1,9 +1,9 @@
 """Tables of the distribution of single runs: box plots and cumulative curves.
 
-Both pool the runs of a mark's points. As with a mean, a mark of a grid is left out if one of its
-points has no value, because that alone would make the mark differ from the others. With
-`relative_to`, each run is divided by its control's mean. Infinite runs count, so a cumulative curve
-ends below 1 if the event never came in some runs.
+Both pool the `observations` of a mark's points, so a run with a longer list has more weight. As with
+a mean, a mark of a grid is left out if one of its points has no value, because that alone would make
+the mark differ from the others. With `relative_to`, each observation is divided by the mean of its
+control's. Infinite runs count, so a cumulative curve ends below 1 if the event never came in some runs.
 """
 
 from __future__ import annotations
@@ -17,24 +17,28 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.axes import Axis
 from quorumlab.sim_core.figures.tables.finite import is_infinite
 from quorumlab.sim_core.figures.tables.marks import ZERO_CONTROL, Subject, runs_per_point
+from quorumlab.sim_core.figures.tables.observations import observations_of
 from quorumlab.sim_core.figures.tables.table import FigureTable
-from quorumlab.sim_core.figures.tables.values import values_of
 from quorumlab.sim_core.figures.tables.wording import values_axis
 from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
 from quorumlab.sim_core.inference.descriptive.ratios import divided
 from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 
 WHISKER = 1.5
 """Whiskers reach the last run within this many interquartile ranges of the box (Tukey's rule)."""
 MAX_CORNERS = 400
 MAX_OUTLIERS = 50
+OBSERVATIONS = "observations"
 
 
 def boxes(subject: Subject) -> FigureTable:
     """Return a box for each mark: `value` is the median, and `low` and `high` are the whiskers' ends."""
     runs, words, extra_notes = _runs(subject)
+    noun = _noun(subject)
     box_rows = []
-    for cell, _, values in _of_marks(subject, runs):
+    sizes = []
+    for cell, _, values, n_runs in _of_marks(subject, runs):
         q1, median, q3 = percentiles_of(values[:, np.newaxis], [25, 50, 75])[:, 0]
         if is_infinite([q1, q3]).any():
             is_near = np.ones(len(values), dtype=bool)
@@ -44,18 +48,21 @@ def boxes(subject: Subject) -> FigureTable:
         low, high = values[is_near][[0, -1]]
         n_infinite = int(is_infinite(values).sum())
         if n_infinite:
-            extra_notes["×: some runs are infinite, and count as such"] = None
+            extra_notes[f"×: some {noun} are infinite, and count as such"] = None
         outliers = _evenly(values[~is_near], MAX_OUTLIERS).tolist()
         if len(outliers) < (~is_near).sum():
             extra_notes[
                 f"of more than {MAX_OUTLIERS} outliers, a box shows that many at even ranks"
             ] = None
-        box_rows.append((cell, median, low, high, len(values), q1, q3, outliers, n_infinite))
+        box_rows.append((cell, median, low, high, n_runs, q1, q3, outliers, n_infinite))
+        sizes.append(len(values))
     names = ["cell", "value", "low", "high", "runs", "q1", "q3", "outliers", "missing"]
     numbers = pd.DataFrame(box_rows, columns=names)
     rows = subject.rows(numbers.pop("cell").to_numpy(np.intp), 0).join(numbers)
+    if noun == OBSERVATIONS:
+        rows[OBSERVATIONS] = sizes
     axis = values_axis(subject, runs["value"].to_numpy(), is_log="y" in subject.log)
-    on_marks = [f"quartiles and median of the runs{_pooled(subject)}", subject.on_apart("box")]
+    on_marks = [f"quartiles and median of the {noun}{_pooled(subject)}", subject.on_apart("box")]
     notes = subject.all_notes([*on_marks, *words], *extra_notes)
     return FigureTable(
         "boxes", rows, subject.arrangement, subject.entries, axis, subject.heading, notes
@@ -69,11 +76,14 @@ def cumulative(subject: Subject) -> FigureTable:
         UserError: No run has a finite value.
     """
     runs, words, extra_notes = _runs(subject)
+    noun = _noun(subject)
     parts = []
-    for cell, entry, values in _of_marks(subject, runs):
+    for cell, entry, values, n_runs in _of_marks(subject, runs):
         on_axis = values[~is_infinite(values)]
         if len(on_axis) < len(values):
-            extra_notes["infinite runs count in the shares, but have no place on the axis"] = None
+            extra_notes[f"infinite {noun} count in the shares, but have no place on the axis"] = (
+                None
+            )
         if not len(on_axis):
             continue
         corners = np.unique(on_axis)
@@ -87,8 +97,9 @@ def cumulative(subject: Subject) -> FigureTable:
                 value=[corners[0], *corners],
                 low=np.nan,
                 high=np.nan,
-                runs=len(values),
+                runs=n_runs,
                 share=[np.mean(values < corners[0]), *shares],
+                **{OBSERVATIONS: len(values)} if noun == OBSERVATIONS else {},
             )
         )
     if not parts:
@@ -96,21 +107,27 @@ def cumulative(subject: Subject) -> FigureTable:
             f"no curve can be drawn, because {subject.heading} is infinite in all runs that have a "
             "value. Choose another y, or other points with `where`"
         )
-    on_marks = [f"distribution of the runs{_pooled(subject)}", subject.on_apart("curve")]
+    on_marks = [f"distribution of the {noun}{_pooled(subject)}", subject.on_apart("curve")]
     return FigureTable(
         "ecdf",
         pd.concat(parts, ignore_index=True),
         subject.arrangement,
         subject.entries,
-        Axis("cumulative share of the runs", has_zero=True),
+        Axis(f"cumulative share of the {noun}", has_zero=True),
         subject.heading,
         subject.all_notes([*on_marks, *words], *extra_notes),
-        values_axis(subject, runs["value"].to_numpy(), is_log=bool(subject.log)),
+        values_axis(
+            subject, runs["value"].to_numpy(), is_log="x" in subject.log or "y" in subject.log
+        ),
     )
 
 
+def _noun(subject: Subject) -> str:
+    return OBSERVATIONS if any(lists_in(entry.name) for entry in subject.entries) else "runs"
+
+
 def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
-    """Return `cell`, `entry` and `value` of each run, notes on the run counts, and other notes.
+    """Return `cell`, `entry`, `run` and `value` of each observation, notes on the run counts, and other notes.
 
     Raises:
         UserError: No run has a value.
@@ -121,13 +138,16 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     extra_notes: dict[str, None] = {}
     marks = subject.arrangement.marks
     with_values = set[str]()
+    controls = [*subject.controls.labels] if subject.controls else []
     for place, entry in enumerate(subject.entries):
-        runs = cells.merge(values_of(subject.source.finished, entry.name), on="label")
-        if subject.controls is not None:
-            means = subject.source.means_of_survivors(entry.name)
-            divisors = np.array(
-                [means[label].mean for label in subject.controls.labels], dtype=float
-            )
+        observed = observations_of(entry.name, subject.source, {*subject.labels, *controls})
+        runs = cells.merge(observed, on="label")
+        if controls:
+            if lists_in(entry.name):
+                divisors = observed.groupby("label")["value"].mean().reindex(controls).to_numpy()
+            else:
+                means = subject.source.means_of_survivors(entry.name)
+                divisors = np.array([means[label].mean for label in controls], dtype=float)
             runs["value"] = divided(runs["value"].to_numpy(), divisors[runs["cell"]])
             if (divisors == 0).any():
                 extra_notes[ZERO_CONTROL] = None
@@ -144,15 +164,19 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
             "or a control's mean is 0 or infinite. "
             "Give its factors a role, or leave it out with `where`"
         )
-    words = [runs_per_point(np.array(runs.groupby(["cell", "entry"]).size()))]
+    of_points = runs.groupby(["cell", "entry"])["run"]
+    words = [runs_per_point(np.array(of_points.nunique()))]
+    if _noun(subject) == OBSERVATIONS:
+        ends = sorted({of_points.size().min(), of_points.size().max()})
+        words.append(f"observations per point: {' to '.join(f'{end:,}' for end in ends)}")
     n_lacking = cells["label"].nunique() - len(with_values)
     if n_lacking:
         words.append(f"points without a value: {n_lacking:,}")
     return runs, words, extra_notes
 
 
-def _of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, Values]]:
-    """Yield a cell, the entry and the sorted values of each mark that has runs."""
+def _of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, Values, int]]:
+    """Yield a cell, the entry, the sorted values and the number of runs of each mark that has any."""
     arrangement = subject.arrangement
     cells = arrangement.first_cells[arrangement.marks[runs["cell"]]]
     keys = [runs["entry"].to_numpy(), arrangement.marks[cells]]
@@ -161,6 +185,7 @@ def _of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, 
             mark_runs["cell"].iloc[0],
             mark_runs["entry"].iloc[0],
             np.sort(mark_runs["value"].to_numpy()),
+            mark_runs["run"].nunique(),
         )
 
 

@@ -108,7 +108,8 @@ def display_of(subject: Subject) -> Display:
     if is_plain and has_room and sizes.max() > 1:
         first = runs.groupby("label").head(MAX_DOTS // len(subject.labels))
         dots = {str(label): values.tolist() for label, values in first.groupby("label")["value"]}
-    is_log = "y" in subject.log or (is_plain and layout.is_grid and _is_crowded(value, runs))
+    may_choose = is_plain and layout.is_grid and not subject.log
+    is_log = "y" in subject.log or (may_choose and _is_crowded(value, runs))
     drawn = np.concatenate([*(frame["value"] for frame in means), *dots.values()])
     drawn = with_asked_ends(subject, drawn, np.concatenate([low, high]))
     axis = axis_of(subject, drawable(drawn), runs, is_log=is_log)
@@ -192,6 +193,7 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
         remarks.append("the dots of a sample have no error bars")
     if kind == "columns":
         axis = replace(axis, has_zero=axis.scale != "log")
+    is_log_x = "x" in subject.log if subject.log else None
     return FigureTable(
         kind,
         rows,
@@ -200,7 +202,7 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
         axis,
         map_title(subject) if kind == "map" else subject.heading,
         subject.all_notes([on_marks, on_apart, display.on_runs], *remarks),
-        factor_axis(factor, is_log="x" in subject.log) if has_axis(factor) else None,
+        factor_axis(factor, is_log=is_log_x) if has_axis(factor) else None,
         shows_intervals=has_ends and display.shows_intervals and not is_pooled,
         on_intervals=display.on_intervals if kind == "curves" and not is_pooled else "",
         on_runs=display.on_runs,

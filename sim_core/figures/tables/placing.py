@@ -50,7 +50,7 @@ def expect_drawable(
     """
     for name, declared in figures.items():
         figure = panels_of(with_full_names(declared, settings), settings)[0]
-        x = figure.x or STEP
+        x = STEP if figure.x is None or figure.is_over_steps else figure.x
         is_misspelt = x != STEP and bool(similar_names(x, factor_names(settings), likeness=0.8))
         needs_factor = figure.x is not None and figure.kind in ("box", "bar", "heatmap")
         if figure.x is None:  # the results choose x, and thus the averaged factors

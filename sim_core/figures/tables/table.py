@@ -106,6 +106,8 @@ class FigureTable:
     crossings: tuple[CrossingMark, ...] = ()
     title_of_entries: str = ""
     """The title of the legend of the entries."""
+    log: tuple[str, ...] = ()
+    """The figure's field `log`, which a heat map needs to place its cells."""
     named_steps: tuple[tuple[float, str], ...] = ()
     """In a time course, the place and the title of each step that has one."""
 

@@ -10,6 +10,7 @@ from quorumlab.sim_core.figures.tables import distributions, values
 from quorumlab.sim_core.figures.tables.crossings import with_crossings
 from quorumlab.sim_core.figures.tables.each_run import with_dots
 from quorumlab.sim_core.figures.tables.marks import Subject
+from quorumlab.sim_core.figures.tables.observations import expect_no_bare_list
 from quorumlab.sim_core.figures.tables.over_factors import over_factors, phases, stacked_bars
 from quorumlab.sim_core.figures.tables.over_outcome import over_outcome, with_lines
 from quorumlab.sim_core.figures.tables.over_steps import (
@@ -20,7 +21,9 @@ from quorumlab.sim_core.figures.tables.over_steps import (
 )
 from quorumlab.sim_core.figures.tables.placing import placed
 from quorumlab.sim_core.figures.tables.roles import POINT, is_factor, panels_of, with_full_names
+from quorumlab.sim_core.figures.tables.running_means import with_running_means
 from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.figures.tables.step_formulas import over_formula
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
 from quorumlab.sim_core.figures.tables.wording import titled_arrangement, with_words
 from quorumlab.sim_core.figures.words import ROLES
@@ -33,6 +36,7 @@ from quorumlab.sim_core.results.series.curves import series_behind
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import factor_names, selected
 from quorumlab.sim_core.settings.figures import STEP, Figure
+from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -43,7 +47,7 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
     Raises:
         UserError: A factor or a result is unknown, or the fields do not go together.
     """
-    if not source.finished or not (figure.y or source.outcomes or figure.x == STEP):
+    if not source.finished or not (figure.y or source.outcomes or figure.is_over_steps):
         raise UserError("no run has a result to draw")
     source = source.with_titles(
         {name: title for name, title in figure.titles.items() if name not in ROLES}
@@ -53,7 +57,13 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
             figure, source.settings, {*metric_names(source.runs), *source.series}
         )
     panels = panels_of(_with_defaults_of_kind(figure), source.settings)
-    pairs = zip(_tables(panels, source), panels, strict=True)
+    source = with_running_means(source, figure.y)
+    if figure.x and figure.x != STEP and figure.is_over_steps:
+        tables = _tables([panel.model_copy(update={"x": STEP}) for panel in panels], source)
+        tables = [over_formula(each, figure.x, source, is_log="x" in figure.log) for each in tables]
+    else:
+        tables = _tables(panels, source)
+    pairs = zip(tables, panels, strict=True)
     return [
         with_crossings(with_words(table, panel, source), panel, source) for table, panel in pairs
     ]
@@ -94,11 +104,11 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     category = values.category_of(entries, source.finished)
     is_category = len(figure.y) == 1 and figure.y[0] == category
     estimate = Estimate(figure.estimator, figure.errorbar)
-    is_bare = not (figure.color or figure.relative_to or figure.log or estimate.is_asked)
+    is_bare = not (figure.color or figure.relative_to or figure.has_log or estimate.is_asked)
     if is_category and is_bare and figure.kind is None:
         figure = figure.model_copy(update={"kind": "shares"})
     has_phases = is_category and figure.kind == "heatmap"
-    if has_phases and (figure.relative_to or figure.log or figure.estimator):
+    if has_phases and (figure.relative_to or figure.has_log or figure.estimator):
         raise UserError(
             f"a heat map of the category {category} shows its most frequent value, so it has no "
             f"estimator, relative_to or log. To map the share of one value, use y: {entries[0].name}"
@@ -120,6 +130,8 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     entries = [
         entry._replace(is_theory=values.is_theory(entry.name, source.finished)) for entry in entries
     ]
+    for entry in entries if figure.kind in ("box", "ecdf") else ():
+        expect_no_bare_list(entry.name, source)
     results = [entry.name for entry in entries if not entry.is_theory]
     if not results:
         raise UserError(
@@ -128,10 +140,13 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
             f"`facet: outcome`. The results are {some([*dict.fromkeys(source.outcomes)])}"
         )
     names = [entry.name for entry in entries] if figure.kind == "ecdf" else results
-    runs = values.with_values(_with_x(source, across), names, source.ledger)
+    of_lists = [name for name in names if lists_in(name)]
+    results = [name for name in results if name not in of_lists]
+    of_runs = [name for name in names if name not in of_lists]
+    runs = values.with_values(_with_x(source, across), of_runs, source.ledger)
     labels = set(arrangement.layout.labels)
     title = some(list(figure.y or names))
-    if not any(
+    if not of_lists and not any(
         run.metrics.get(name) is not None for run in runs if run.label in labels for name in results
     ):
         raise UserError(f"no run of these points has a value of {title}")
@@ -162,8 +177,6 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
         return with_dots(over_factors(plain, "curves"), subject)
     if figure.kind == "bar":
         return over_factors(subject, "columns")
-    if figure.kind in ("box", "ecdf"):
-        _expect_several_values(subject)
     if figure.kind == "box":
         return distributions.boxes(subject)
     if figure.kind == "ecdf":
@@ -173,19 +186,6 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     if figure.kind == "heatmap":
         return phases(subject) if has_phases else over_factors(subject, "map")
     return over_factors(subject, "curves" if arrangement.layout.is_grid else "scatter")
-
-
-def _expect_several_values(subject: Subject) -> None:
-    """Refuse the distribution of one run's list, of which a figure would show only the last value."""
-    runs = subject.source.finished
-    name = subject.entries[0].name
-    are_single = len({run.label for run in runs}) == len(runs) and not subject.is_pooled.any()
-    if are_single and runs[0].horizon == 1 and subject.source.is_last_value(name):
-        raise UserError(
-            f"a distribution has one value of each run, here the last row of {name}, and each point "
-            "has a single run. To draw all rows, make the figure a function, and use results.table "
-            "or results.steps"
-        )
 
 
 def _title(names: Sequence[str], figure: Figure, source: Source) -> str:

@@ -31,6 +31,7 @@ from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import conditions_of, equal_levels, full_name, levels_of
 from quorumlab.sim_core.runs.points.slices import in_words as slice_in_words
 from quorumlab.sim_core.settings.figures import Figure
+from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 
 UNIT = re.compile(r" [(\[][^()\[\]]*[)\]]$")
 """The end of a title such as "Wait (min)"."""
@@ -100,7 +101,8 @@ def values_axis(subject: Subject, values: Values, *, is_log: bool) -> Axis:
     meanings = subject.source.meanings
     names = [entry.name for entry in subject.measured]
     has_unit = subject.controls is None
-    is_titled = len(names) == 1 and names[0] in words.meanings.titles
+    titled = {names[0], lists_in(names[0]).get(names[0])}
+    is_titled = len(names) == 1 and not titled.isdisjoint(words.meanings.titles)
     detail_of = ""
     if len(names) > 1:
         units = {_unit_of(name, words) for name in names}
@@ -170,6 +172,7 @@ def with_words(table: FigureTable, figure: Figure, source: Source) -> FigureTabl
     return replace(
         table,
         entries=entries,
+        log=figure.log,
         notes=_with_titled_slices(table.notes, figure, source),
         quantities=quantities,
         title_of_entries=of_group,

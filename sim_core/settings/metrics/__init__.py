@@ -7,6 +7,7 @@ what such a text means. It reads no runs, so that both settings and analyses can
 - `names`: what happens if a model uses a name that quorumlab uses too.
 - `expressions`: how a text such as `max(ill)` or `mean(ill[200:])>5` is parsed and evaluated.
 - `arithmetic`: formulas such as `max(ill) / size`, and their functions.
+- `of_figures`: the operands `each(...)` and `running_mean(...)`.
 - `meanings`: a metric's direction, unit and wording, and which metrics tables show by default.
 - `drawings`: what a study's figures say about a result.
 - `outcomes`: the type of a number that an answer is about. `results/outcomes/choice.py` chooses them.

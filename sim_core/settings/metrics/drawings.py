@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.settings.figures import Figure
+from quorumlab.sim_core.settings.figures import STEP, Figure
 
 
 class Drawing(NamedTuple):
@@ -30,8 +30,11 @@ def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
             continue
         figure = Figure.model_validate(fields)
         factors = *filter(None, [figure.x]), *figure.color, *figure.facet
-        is_log = "y" in figure.log or figure.kind == "ecdf"  # which has only one axis of values
-        drawing = Drawing(figure.x, factors, is_log if figure.log else None)
+        # An ecdf has only one axis of values.
+        is_log = figure.has_log if figure.kind == "ecdf" else "y" in figure.log
+        drawing = Drawing(
+            STEP if figure.is_over_steps else figure.x, factors, is_log if figure.log else None
+        )
         for name in figure.y:
             drawings[name] = *drawings.get(name, ()), drawing
     return drawings

@@ -55,6 +55,7 @@ KNOWN_BY_NAME = re.compile(
 )
 """Records that quorumlab keeps beside the results."""
 PAGE = "report.html"
+SPREADSHEET = "results.csv"
 VERDICT = "regression.json"
 """The verdict on a scheduled experiment. No other experiment has this file."""
 FOR_PAPERS = ("plots/", "paper/")

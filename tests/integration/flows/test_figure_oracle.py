@@ -14,22 +14,22 @@ from tests.support.figure_oracle.svg.reader import read_svg
 from tests.support.figure_oracle.trying import judge_drawn, try_study
 
 FIGURES = {
-    2: (4, 12),
-    6: (6, 10),
+    2: (4, 12, 18),
+    6: (6, 10, 18),
     7: (1, 3, 6, 7, 16),
     8: (1, 11, 17),
     18: (1, 4, 7),
     21: (12, 16),
-    28: (1, 2),
+    28: (1, 2, 18),
     35: (17,),
     41: (13,),
     57: (4, 5, 8, 10, 11, 12, 15),
-    58: (2, 3, 12),
+    58: (2, 3, 12, 18),
     59: (8,),
     61: (13,),
     64: (0, 9),
-    73: (10, 18),
-    214: (12,),
+    73: (10, 19),
+    214: (12, 18),
     390: (0, 11, 13),
     1019: (1, 6),
     7007: (1,),
@@ -37,16 +37,16 @@ FIGURES = {
     7124: (5,),
     7224: (9,),
     72011: (1, 7, 14),
-    72018: (11,),
+    72018: (11, 18),
 }
-"""The numbers of the figures of each seed. Number 0 is the default figure, and 18 a function."""
+"""The numbers of the figures of each seed. Number 0 is the default figure, and 19 a function."""
 
 
 def expectations(seed, numbers):
     study = draw_study(seed)
     cells = run_by_hand(study)
     descriptions = draw_descriptions(study, cells)
-    return [expect(study, cells, descriptions[number]) for number in numbers if 0 < number < 18]
+    return [expect(study, cells, descriptions[number]) for number in numbers if 0 < number < 19]
 
 
 @pytest.mark.nightly_except("2", "7", "8", "57", "64", "73", "72011", "72018")

@@ -423,7 +423,7 @@ def test_function_appears_in_prefect_and_mlflow():
 
 
 @pytest.mark.nightly
-def test_last_row_of_a_table_is_called_so_and_its_distribution_needs_several_runs(tmp_path):
+def test_last_row_of_a_table_is_called_so_and_its_distribution_needs_each(tmp_path):
     model = "def f(a=1):\n    return {'n': a, 'fish': [{'mass': a * k} for k in (3, 1, 2)]}"
     study = 'model: m.py:f\npoints: {g: ["parameters.a=1,2"]}\noutcomes: {count: n}'
     with chdir(tmp_path):
@@ -432,7 +432,7 @@ def test_last_row_of_a_table_is_called_so_and_its_distribution_needs_several_run
         assert "fish.mass at the last step" in call("plot", "--x", "a", "--y", "fish.mass").out
         assert "last step" not in call("plot", "--x", "a", "--y", "n").out
         refused = call("plot", "--x", "a", "--y", "fish.mass", "--kind", "box").err
-    assert "To draw all rows, make the figure a function" in refused
+    assert "Write each(fish.mass) for all its items" in refused
 
 
 SMALL = {

@@ -18,7 +18,7 @@ def read_options():
     parser = argparse.ArgumentParser(
         prog="python -m tests.support.figure_oracle", description=__doc__
     )
-    parser.add_argument("count", type=int, help="the number of studies, each with 18 or 19 figures")
+    parser.add_argument("count", type=int, help="the number of studies, each with 19 or 20 figures")
     parser.add_argument("first_seed", type=int, nargs="?", default=1)
     parser.add_argument("--figure", type=int, action="append", help="try only this figure")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep failing pictures there")

@@ -3,8 +3,11 @@
 import random
 from dataclasses import replace
 
+import numpy as np
+
 from tests.support.figure_oracle.by_hand import factors_of
 from tests.support.figure_oracle.cells import on_lines_of, selected
+from tests.support.figure_oracle.expected import expect
 from tests.support.figure_oracle.fields import Description
 from tests.support.figure_oracle.models import (
     CATEGORIES,
@@ -21,6 +24,9 @@ from tests.support.figure_oracle.variations import varied
 PLAIN_FIGURES = 9
 VARIED_FIGURES = 6
 HARD_FIGURES = 3
+MAX_ITEMS = 5_000
+MAX_CORNERS = 400
+MAX_OUTLIERS = 50
 THEORIES = ("5 + 3 * dose", "size / 4 + dose")
 THEORIES_OVER_STEPS = ("10 + 2 * step", "dose * step + 5")
 
@@ -45,7 +51,34 @@ def draw_descriptions(study, cells):
             drawn.append(replace(description, where=where))
     while len(drawn) < PLAIN_FIGURES + VARIED_FIGURES + HARD_FIGURES:
         drawn += filter(None, [_hard(_Choices(rng, study, cells))])
-    return drawn
+    return [*drawn, _observed(rng, study, cells)]
+
+
+def _observed(rng, study, cells):
+    """Return a distribution of all items of a list, which is small enough to be drawn whole.
+
+    A model without lists gets one of its runs.
+    """
+    runs = [run for cell in cells for run in cell.runs if run]
+    lists = [
+        name
+        for name in SERIES.get(study.shape, ())
+        if sum(len(run[name]) for run in runs) <= MAX_ITEMS
+    ]
+    for _ in range(10 if lists else 0):
+        description = rng.choice([_box, _ecdf])(_Choices(rng, study, cells))
+        if description is None:
+            continue
+        y = rng.choice(["each({})"] * 4 + ["each({}) / size", "{}"]).format(rng.choice(lists))
+        description = replace(description, y=(y,))
+        if all(map(_is_whole, expect(study, cells, description).curves)):
+            return description
+    return _ecdf(_Choices(rng, study, cells))
+
+
+def _is_whole(curve):
+    n_outliers = max(map(np.size, curve.rows.get("dots", [])), default=0)
+    return len(curve.rows) <= MAX_CORNERS and n_outliers <= MAX_OUTLIERS
 
 
 def _hard(choices):

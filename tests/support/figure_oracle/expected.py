@@ -9,17 +9,19 @@ from tests.support.figure_oracle import estimates
 from tests.support.figure_oracle.by_hand import factors_of
 from tests.support.figure_oracle.cells import Layout, control_of, grouped, lay_out
 from tests.support.figure_oracle.fields import Description
-from tests.support.figure_oracle.models import CATEGORIES, CLOCK
+from tests.support.figure_oracle.models import CATEGORIES, CLOCK, SERIES
 from tests.support.figure_oracle.single_runs import runs_of
 from tests.support.figure_oracle.values import (
     entry_of,
     is_binary,
+    items_of,
     logged_times,
     results_in,
     times_of,
     values_of,
 )
 
+BARE_LIST = "a distribution of a bare list"
 NO_VALUES = "no run has a value"
 
 
@@ -76,6 +78,9 @@ def expect(study, cells, description, *, averages_parts=False):
         layout = replace(layout, may_refuse="a point has no control", must_refuse=True)
     if description.mixes_spread_and_runs:
         layout = replace(layout, may_refuse="runs on the axis of a spread", must_refuse=True)
+    is_list = study.shape != "stepper" and description.y[0] in SERIES.get(study.shape, ())
+    if is_list and description.form in ("box", "ecdf"):
+        layout = replace(layout, may_refuse=BARE_LIST, must_refuse=True)
     if layout.must_refuse:
         return Expected(description, layout, [])
     is_usual = not (controls or description.kind or description.names_estimate)
@@ -177,7 +182,7 @@ class _Curves:
     def _rows(self, cells, entry):
         form, x = self.description.form, self.description.x
         if form == "ecdf":
-            return estimates.ecdf_of(self._pooled(cells, entry))
+            return self._distribution(estimates.ecdf_of, cells, entry)
         if form == "scatter":
             return pd.concat([self._dot(cell, entry) for cell in cells], ignore_index=True)
         if self.description.is_over_time:
@@ -198,7 +203,7 @@ class _Curves:
 
     def _estimate(self, points, entry):
         if self.description.form == "box":
-            return estimates.box_of(self._pooled(points, entry))
+            return self._distribution(estimates.box_of, points, entry)
         if self.description.form in ("shares", "phases"):
             return self._share(points, entry)
         if self.has_spread and results_in(entry):
@@ -249,6 +254,13 @@ class _Curves:
             is_x_never_negative=self._is_never_negative([cell], self.description.x),
         )
 
+    def _distribution(self, summary, cells, entry):
+        sample = self._pooled(cells, entry)
+        if not (self.description.has_items and len(sample)):
+            return summary(sample)
+        runs = {str(cell.parameters): len(items_of(cell, entry)) for cell in cells}
+        return summary(sample).assign(runs=sum(runs.values()), observations=len(sample))
+
     def _pooled(self, cells, entry):
         """Return the runs of several points, or none if that would be another mix of points."""
         samples = []
@@ -265,6 +277,8 @@ class _Curves:
         return times_of([*self.layout.cells, *self.controls.values()], entry, self.description)
 
     def _values(self, cell, entry):
+        if self.description.has_items:
+            return np.concatenate(items_of(cell, entry) or [[np.nan]])[:, np.newaxis]
         formula = self.study.outcomes.get(entry, entry)
         times = self._times(entry)
         values = values_of(cell, formula, self.description.x, times)

@@ -46,6 +46,11 @@ class Description:
         return self.estimator in (None, "mean") and self.drawn_errorbar == "ci"
 
     @property
+    def has_items(self):
+        """Whether its observations are the items of a list."""
+        return any("each(" in entry for entry in self.y)
+
+    @property
     def is_over_time(self):
         return self.x in ("step", CLOCK)
 

@@ -36,6 +36,8 @@ def situations_of(study, expected):
             "ratio of noisy runs": is_ratio and form == "line" and has_intervals,
             "ratio after the end": is_ratio and stops_early,
             "ratio in a box or an ecdf": is_ratio and form in ("box", "ecdf"),
+            "items in a box": description.has_items and form == "box" and bool(curves),
+            "ratio of items": description.has_items and is_ratio,
             "point without a control": bool(description.relative_to) and layout.must_refuse,
             "shares with None": "no value" in entries,
             "shares of a number or a word": "a number" in entries,

@@ -29,6 +29,8 @@ def judge_csv(text, expected):
     description = expected.description
     x = description.x if description.form not in ("ecdf", "scatter") else None
     own = OF_THE_FORM.get(description.form, ("q1", "q3") if expected.has_spread else ())
+    if description.has_items:
+        own = (*own, "observations")
     header = list(reader.fieldnames)
     if (description.form == "scatter" or description.kind == "runs") and len(
         expected.layout.cells

@@ -9,7 +9,7 @@ from tests.support.figure_oracle.artists.reader import read_figure
 from tests.support.figure_oracle.by_hand import run_by_hand
 from tests.support.figure_oracle.defaults import judge_default
 from tests.support.figure_oracle.descriptions import draw_descriptions
-from tests.support.figure_oracle.expected import NO_VALUES, expectations
+from tests.support.figure_oracle.expected import BARE_LIST, NO_VALUES, expectations
 from tests.support.figure_oracle.fields import Description
 from tests.support.figure_oracle.finite import finite
 from tests.support.figure_oracle.functions import judge_function
@@ -123,6 +123,8 @@ def _judge_refusal(message, reason):
     if not reason:
         return [Mismatch("refused", message)]
     fields = ("where", "facet", "color", "relative_to", "control", "estimator")
+    if reason == BARE_LIST:
+        fields = (*fields, "each(")
     if reason == NO_VALUES or any(name in message for name in fields):
         return []
     return [Mismatch("no advice", f"{reason}, but the error is: {message}")]

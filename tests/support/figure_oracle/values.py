@@ -10,7 +10,7 @@ import numpy as np
 from tests.support.figure_oracle.models import CLOCK, SOMETIMES_INFINITE
 from tests.support.figure_oracle.studies import LEVELS
 
-NAME = re.compile(r"max\([\w.]+\)|[a-z_][\w.]*(?:=\w+)?")
+NAME = re.compile(r"(?:max|each)\([\w.]+\)|[a-z_][\w.]*(?:=\w+)?")
 MAX_EVENT_TIMES = 20_000
 
 
@@ -73,6 +73,16 @@ def values_of(cell, formula, x=None, times=None, *, is_cut=True):
         if x == CLOCK and is_cut
         else values
     )
+
+
+def items_of(cell, formula):
+    """Return the values of a formula with `each`, as an array for each run that has any."""
+
+    def in_run(run):
+        values = _evaluate(formula, lambda name: cell.parameters.get(name, run.get(name[5:-1])))
+        return values[~np.isnan(values)]
+
+    return [items for items in map(in_run, filter(None, cell.runs)) if len(items)]
 
 
 def _is_logged(cell, times):

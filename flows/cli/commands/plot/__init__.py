@@ -65,7 +65,7 @@ def plot(
         str | None, Option(metavar="KIND", help="line, bar, runs, heatmap, box, ecdf or shares.")
     ] = None,
     log: Annotated[
-        str | None, Option(metavar="AXIS", help="The logarithmic axes: x, y or both.")
+        str | None, Option(metavar="AXIS", help="The logarithmic axes: x, y, both or none.")
     ] = None,
     output: Annotated[
         Path | None,

@@ -25,6 +25,7 @@ from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.points.slices import conditions_of
 from quorumlab.sim_core.settings.figures import STEP, Figure
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
+from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.tables.figure_settings import is_step_column
@@ -128,6 +129,11 @@ def chart_of_table(
     Raises:
         UserError: The table cannot be read, or the figure cannot be drawn.
     """
+    if any(map(lists_in, figure.y)):
+        raise UserError(
+            "each(...) needs an experiment. If each row of this table is an observation, name the "
+            "column alone, and add --run row"
+        )
     keys = [*request.points, *(name for name in request.seeds if name != ROW), *request.columns]
     tables = read_tables(sources, keys, workspace, sheet)
     command = ("quorumlab", "plot", *sources, *_as_options(figure))

@@ -135,3 +135,8 @@ def test_settings_in_utf_16_are_named(tmp_path):
     (tmp_path / "matplotlibrc").write_text("font.size: 9", "utf-16")
     with pytest.raises(UserError, match="Save it as UTF-8"), paper_style(tmp_path):
         pass
+
+
+def test_font_of_a_formula_logs_nothing(tmp_path, caplog):
+    drawn(tmp_path, "", r"$\bar G$ and $G'$", ".pdf")
+    assert [each.message for each in caplog.records if each.levelname == "WARNING"] == []

@@ -1,0 +1,92 @@
+"""The observations of a distribution: one value of each run, or with `each(waits)` all items of a list.
+
+A list can also be a course in time, whose name stands for its last value elsewhere. Only the study knows
+which it is, so a distribution of a bare list is refused.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.figures.tables.values import evaluated, formula_of, values_of, with_values
+from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.outcomes.formulas import setting_of
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
+from quorumlab.sim_core.settings.metrics.of_figures import lists_in, operands_in
+from quorumlab.sim_core.text.formatting import some
+from quorumlab.sim_core.text.messages import expect_known
+
+
+def expect_no_bare_list(name: str, source: Source) -> None:
+    """Check that an entry of a distribution uses no list that a run has returned at once.
+
+    Raises:
+        UserError: It does.
+    """
+    runs = source.finished
+    if source.ledger is None or runs[0].horizon > 1:
+        return
+    stored = stored_series(source.ledger, runs)
+    operands = [name] if name in stored else operands_in(name)
+    for operand in operands:
+        if operand not in stored or operand in source.meanings.defined:
+            continue
+        key = stored[operand]
+        if any(len(series.get(key, ())) > 1 for _, series in series_of(source.ledger, runs, {key})):
+            raise UserError(
+                f"y: {operand} is a list in each run. Write each({operand}) for all its items, "
+                f"mean({operand}) for each run's mean, or last({operand}) for its last value"
+            )
+
+
+def observations_of(name: str, source: Source, labels: set[str]) -> pd.DataFrame:
+    """Return `label`, `run` and `value` of an entry's observations at some points.
+
+    `run` is the same for the observations of one run.
+
+    Raises:
+        UserError: An operand is unknown, or the lists in a formula differ in length.
+    """
+    if not lists_in(name):
+        return values_of(source.finished, name).reset_index(names="run")
+    runs = [run for run in source.finished if run.label in labels]
+    items = list(_items(name, runs, source))
+    places = np.repeat(np.arange(len(runs)), np.array(list(map(len, items)), dtype=np.intp))
+    of_runs = np.array([run.label for run in runs], dtype=object)
+    return pd.DataFrame(
+        {"label": of_runs[places], "run": places, "value": np.concatenate([[], *items])}
+    )
+
+
+def _items(name: str, runs: Sequence[RunRecord], source: Source) -> Iterator[Values]:
+    """Yield the values of a formula for the items of each run."""
+    lists = lists_in(name)
+    assert source.ledger is not None
+    # With `within`, a column holds the rows of other points too.
+    has_rows = source.finished[0].whole is not None
+    stored = stored_series(source.ledger, source.finished, with_columns=not has_rows)
+    expect_known("list", lists.values(), list(stored), "y")
+    formula = formula_of(name, ())
+    others = [operand for operand in formula.operands if operand not in lists]
+    for operand in others:
+        expect_no_bare_list(operand, source)
+    runs = with_values(runs, others, source.ledger) if runs else runs
+    known = metric_names(runs)
+    for run, series in series_of(source.ledger, runs, {stored[each] for each in lists.values()}):
+        operands = {each: series.get(stored[lists[each]], np.empty(0)) for each in lists}
+        n_items, *other_lengths = {len(values) for values in operands.values()}
+        if other_lengths:
+            raise UserError(
+                f"y: {some([*lists.values()])} differ in length in a run of {run.label}, so their "
+                "items cannot be combined. Return them as columns of one table"
+            )
+        for operand in others:
+            value = run.metrics.get(operand) if operand in known else setting_of(run, operand)
+            operands[operand] = np.array(value if isinstance(value, int | float) else np.nan)
+        yield evaluated(formula, operands, (n_items,))

@@ -1,0 +1,39 @@
+"""The view of the frame of runs that `results.csv` has: a row for each run, also if it has failed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from quorumlab.sim_core.results.columns import named
+from quorumlab.sim_core.results.frame import Frame
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.settings.metrics.names import RESOURCES
+from quorumlab.sim_core.text.escaping import csv_lines
+
+BEFORE_RESULTS = ("replicate", "draw", "model_seed")
+AFTER_RESULTS = ("state", "error")
+ROWS_AT_ONCE = 5_000
+
+
+def results_csv(records: Sequence[RunRecord]) -> Iterator[str]:
+    """Yield the text of the file in pieces. The factors have their plain names."""
+    frame = Frame(records)
+    fields = {column.name: column for column in frame.fields}
+    copies = frame.copies()
+    results = [column for column in frame.results if column.key not in copies]
+    in_order = [
+        fields["label"],
+        *frame.part,
+        *frame.factors,
+        *(fields[name] for name in BEFORE_RESULTS if name in fields),
+        *(column for column in results if column.key not in RESOURCES),
+        *frame.categories,
+        *(column for column in results if column.key in RESOURCES),
+        *(fields[name] for name in AFTER_RESULTS),
+    ]
+    columns = named(in_order, records)
+    yield csv_lines({name: [] for name in columns})[0]
+    for first in range(0, len(records), ROWS_AT_ONCE):
+        runs = records[first : first + ROWS_AT_ONCE]
+        cells = {name: list(map(column.read, runs)) for name, column in columns.items()}
+        yield "".join(csv_lines(cells)[1:])
