@@ -50,9 +50,9 @@ from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.design import ComparisonConfig
 from quorumlab.sim_core.settings.experiment import validated
 from quorumlab.sim_core.settings.figures import SECTION as FIGURES
+from quorumlab.sim_core.settings.figures import drawings_in
 from quorumlab.sim_core.settings.metric_settings import named_metrics
 from quorumlab.sim_core.settings.metrics.arithmetic import parse_formula
-from quorumlab.sim_core.settings.metrics.drawings import drawings_in
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.settings.metrics.meanings import (
     Definition,

@@ -21,12 +21,13 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.settings.metrics.drawings import Drawing
+from quorumlab.sim_core.settings.metrics.names import STEP as STEP
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in, operands_in
 from quorumlab.sim_core.settings.titles import Titles
 from quorumlab.sim_core.text.escaping import yaml_line
 
 SECTION = "figures"
-STEP = "step"
 LINEAR = "none"
 """The value of `log` for linear axes. Without a value, the scales are chosen from the numbers."""
 MAX_FIGURES = 50
@@ -166,6 +167,28 @@ def as_yaml(figures: Mapping[str, Figure]) -> str:
             fields[key] = value[0] if isinstance(value, list) and len(value) == 1 else value
         lines.append(f"  {yaml_line({name: fields})[1:-1]}")
     return "\n".join(lines)
+
+
+def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
+    """Return the drawings of each `y` in the setting `figures`. A function says nothing.
+
+    >>> drawings_in({"a": {"x": "rate", "y": "wait", "log": "x"}, "b": "figures.py:b"})
+    {'wait': (Drawing(x='rate', factors=('rate',), is_log=False),)}
+    """
+    drawings: dict[str, tuple[Drawing, ...]] = {}
+    for fields in section.values():
+        if isinstance(fields, str):
+            continue
+        figure = Figure.model_validate(fields)
+        factors = *filter(None, [figure.x]), *figure.color, *figure.facet
+        # An ecdf has only one axis of values.
+        is_log = figure.has_log if figure.kind == "ecdf" else "y" in figure.log
+        drawing = Drawing(
+            STEP if figure.is_over_steps else figure.x, factors, is_log if figure.log else None
+        )
+        for name in figure.y:
+            drawings[name] = *drawings.get(name, ()), drawing
+    return drawings
 
 
 def _described_or_function(given: Any) -> Any:

@@ -70,7 +70,7 @@ def norm_of(axis: Axis, values: Values) -> colors.Normalize:
     return colors.LogNorm(**ends) if axis.scale == "log" else colors.Normalize(**ends)
 
 
-class _Labelled(ticker.FixedLocator):
+class _Labelled(ticker.FixedLocator):  # type: ignore[misc]
     """Ticks that know their labels, so that a second drawing on the same axes can keep them."""
 
     def __init__(self, labels: Mapping[float, str], stride: int = 1) -> None:

@@ -38,7 +38,7 @@ def over_formula(table: FigureTable, text: str, source: Source, *, is_log: bool)
 
     def moved(rows: pd.DataFrame) -> pd.DataFrame:
         rows = rows.assign(place=places(rows[STEP].to_numpy(float), rows["cell"].to_numpy()))
-        return rows[np.isfinite(rows["place"])].reset_index(drop=True)
+        return rows[rows["place"].abs() < np.inf].reset_index(drop=True)
 
     rows = moved(table.rows)
     run_rows = None if table.run_rows is None else moved(table.run_rows)

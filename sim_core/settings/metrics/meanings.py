@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
 
-from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError, parse_formula
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
 from quorumlab.sim_core.settings.metrics.expressions import (
@@ -21,7 +20,7 @@ from quorumlab.sim_core.settings.metrics.expressions import (
     parse_expression,
     parse_threshold,
 )
-from quorumlab.sim_core.settings.metrics.names import COST, PREFIX, RESERVED, RESOURCES
+from quorumlab.sim_core.settings.metrics.names import COST, PREFIX, RESERVED, RESOURCES, STEP
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome, Statistic
 
 MAX_SHOWN = 10

@@ -13,6 +13,7 @@ from collections.abc import Container, Mapping
 
 RESOURCES = ("steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds")
 """Resource usage, recorded for every run."""
+STEP = "step"
 COST = "cost"
 """The weighted sum of metrics that `comparison.cost` defines."""
 COLUMNS = frozenset(

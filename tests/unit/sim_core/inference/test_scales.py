@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.settings.metrics.drawings import drawings_in
+from quorumlab.sim_core.settings.figures import drawings_in
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from tests.support.statistics.sweeps import grid, report_of, runs_of
 
