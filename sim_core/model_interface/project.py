@@ -76,6 +76,8 @@ class Project(Capability):
     """The setting that says which code is run."""
     may_fix_seeds: ClassVar[bool] = False
     """Whether the model's own code or parameters may set a seed that all replicates share."""
+    may_return_tables: ClassVar[bool] = False
+    """Whether a run may return a table, whose rows `within` compares."""
     stores_warm_ups: ClassVar[bool] = False
     """Whether a run takes a checkpoint at its intervention, from which other runs can start."""
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.project import Project
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.records.record import RunRecord, records_where
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import OneAtATimeDesign, SampledDesign
@@ -20,7 +22,7 @@ def expect_plain_sweep(config: ExperimentConfig) -> None:
     """
     if not config.row_columns:
         return
-    if config.model != "external":
+    if not Project.of(stored_model(config.model)).may_return_tables:
         raise ConfigurationError(
             f"the model {config.model} returns no table. Remove this setting", key=SECTION
         )

@@ -23,6 +23,8 @@ from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 class ExternalRecording(Project):
     """Tables are estimated for a class that is stepped. Those of a function are known only at its end."""
 
+    may_return_tables = True
+
     def may_have_data(self, settings: ExternalSettings, n_runs: int) -> bool:
         """See `data_sizes.py`."""
         return may_have_data(settings, n_runs)
