@@ -79,10 +79,11 @@ def may_use_numpy() -> bool:
     """Return whether NumPy is imported, or could be by a library that the model imports later."""
     if "numpy" in sys.modules:
         return True
-    later = (_place_of(name) for name in copy().get("modules", ()) if name not in sys.modules)
-    return any(place and place.parent.name.endswith("-packages") for place in later) and bool(
-        _place_of("numpy")
-    )
+    modules = copy().get("modules", ())
+    later = (_place_of(name) for name in modules if name not in sys.modules)
+    has_library = any(place and place.parent.name.endswith("-packages") for place in later)
+    may_import_anything = "importlib" in modules or "runpy" in modules
+    return (has_library or may_import_anything) and bool(_place_of("numpy"))
 
 
 def is_library(name: str) -> bool:

@@ -43,6 +43,7 @@ from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.results.series.stored_series import with_courses
 from quorumlab.sim_core.results.tables.conditions import without_conditions
+from quorumlab.sim_core.results.tables.dictionaries import with_large_dictionaries
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
@@ -141,6 +142,7 @@ def run_records(
         part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
         counts = ledger.row_counts({row.id: row.timed_steps for row in part})
         records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
+    records = with_large_dictionaries(ledger.workspace, records)
     records = _with_tables_read(ledger, experiment, with_all_states(records))
     # A cost may have outcomes as its parts, and later outcomes may use the cost.
     n_early = _n_before_cost(defined) if weights else len(defined)

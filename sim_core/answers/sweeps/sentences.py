@@ -211,23 +211,35 @@ def on_groups(sweep: Sweep, response: Response) -> str:
     return text
 
 
+def _on_other_findings(responses: Sequence[Response]) -> Iterator[str]:
+    """Name the metrics that show no effect, but lack values or split into two groups of runs."""
+    others = [response for response in responses if not (response.shown or response.unconfirmed)]
+    lacking = [response.metric for response in others if response.has_sentence]
+    if lacking:
+        yield f"some runs have no finite value of {some(lacking)}"
+    split = [response.metric for response in others if response.groups is not None]
+    if split:
+        yield f"the runs split into two groups in {some(split)}"
+
+
 def on_the_rest(sweep: Sweep, untold: Sequence[Response]) -> Iterator[str]:
     """Name or count the metrics that get no sentence of their own."""
     copies = [response for response in untold if response.repeats]
     untold = [response for response in untold if not response.repeats]
-    with_findings = [response for response in untold if response.has_finding]
-    if with_findings:
+    with_effects = [response for response in untold if response.shown or response.unconfirmed]
+    if with_effects:
         involved = (
             name
-            for response in with_findings
+            for response in with_effects
             for effect in response.shown
             for name in effect.factors
         )
         factors = dict.fromkeys(map(sweep.layout.short_name, involved))
-        names = some([response.metric for response in with_findings])
-        verb = "depends" if len(with_findings) == 1 else "depend"
+        names = some([response.metric for response in with_effects])
+        verb = "depends" if len(with_effects) == 1 else "depend"
         causes = " or ".join(factors) if 0 < len(factors) < 4 else "the factors"
         yield f"{names} also {verb} on {causes}"
+    yield from _on_other_findings(untold)
     groups: dict[str, list[str]] = {}
     for response in (
         response for response in untold if not response.has_finding and response.constant is None

@@ -17,7 +17,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.axes import Axis
 from quorumlab.sim_core.figures.tables.finite import is_infinite
 from quorumlab.sim_core.figures.tables.marks import ZERO_CONTROL, Subject, runs_per_point
-from quorumlab.sim_core.figures.tables.observations import observations_of
+from quorumlab.sim_core.figures.tables.observations import SIMULATED, observations_of
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.figures.tables.wording import values_axis
 from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
@@ -180,13 +180,26 @@ def _of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, 
     arrangement = subject.arrangement
     cells = arrangement.first_cells[arrangement.marks[runs["cell"]]]
     keys = [runs["entry"].to_numpy(), arrangement.marks[cells]]
-    for _, mark_runs in runs.assign(cell=cells).groupby(keys):
+    for _, of_mark in runs.assign(cell=cells).groupby(keys):
+        mark_runs = _once_per_run(of_mark) if SIMULATED in of_mark else of_mark
         yield (
             mark_runs["cell"].iloc[0],
             mark_runs["entry"].iloc[0],
             np.sort(mark_runs["value"].to_numpy()),
             mark_runs["run"].nunique(),
         )
+
+
+def _once_per_run(observations: pd.DataFrame) -> pd.DataFrame:
+    """Return a mark's observations without the copies that `within` has made for each row of a run.
+
+    A result from outside the table is recognized by being the same in all rows of every run.
+    """
+    of_rows = observations.groupby([SIMULATED, "run"])["value"].agg(tuple)
+    if (of_rows.groupby(SIMULATED).nunique() > 1).any():
+        return observations
+    first_rows = observations.groupby(SIMULATED)["run"].transform("first")
+    return observations[observations["run"] == first_rows]
 
 
 def _pooled(subject: Subject) -> str:

@@ -15,12 +15,15 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.values import evaluated, formula_of, values_of, with_values
 from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.outcomes.formulas import setting_of
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in, operands_in
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
+
+SIMULATED = "simulated"
 
 
 def expect_no_bare_list(name: str, source: Source) -> None:
@@ -48,20 +51,27 @@ def expect_no_bare_list(name: str, source: Source) -> None:
 def observations_of(name: str, source: Source, labels: set[str]) -> pd.DataFrame:
     """Return `label`, `run` and `value` of an entry's observations at some points.
 
-    `run` is the same for the observations of one run.
+    `run` is the same for the observations of one run. With `within`, it stands for one row of a run,
+    and the column `SIMULATED` for the whole run.
 
     Raises:
         UserError: An operand is unknown, or the lists in a formula differ in length.
     """
-    if not lists_in(name):
-        return values_of(source.finished, name).reset_index(names="run")
-    runs = [run for run in source.finished if run.label in labels]
-    items = list(_items(name, runs, source))
-    places = np.repeat(np.arange(len(runs)), np.array(list(map(len, items)), dtype=np.intp))
-    of_runs = np.array([run.label for run in runs], dtype=object)
-    return pd.DataFrame(
-        {"label": of_runs[places], "run": places, "value": np.concatenate([[], *items])}
-    )
+    runs: Sequence[RunRecord]
+    if lists_in(name):
+        runs = [run for run in source.finished if run.label in labels]
+        items = list(_items(name, runs, source))
+        places = np.repeat(np.arange(len(runs)), np.array(list(map(len, items)), dtype=np.intp))
+        of_runs = np.array([run.label for run in runs], dtype=object)
+        observed = pd.DataFrame(
+            {"label": of_runs[places], "run": places, "value": np.concatenate([[], *items])}
+        )
+    else:
+        runs = per_measurement(source.finished, name)
+        observed = values_of(runs, name).reset_index(names="run")
+    if source.finished[0].whole is not None:
+        observed[SIMULATED] = np.array([run.number for run in runs], dtype=np.intp)[observed["run"]]
+    return observed
 
 
 def _items(name: str, runs: Sequence[RunRecord], source: Source) -> Iterator[Values]:

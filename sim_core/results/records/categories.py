@@ -38,6 +38,8 @@ MAX_VALUES = 12
 """A category with more values gets no outcomes. Its shares can still be named."""
 NEARLY_EVERY_RUN = 0.75
 """A category is an identifier if its number of values exceeds this fraction of the runs."""
+UNKNOWN = "unknown_categories"
+"""Key in the details of a row that its run lacks: the categories whose shares are missing."""
 NO_CATEGORIES: Mapping[str, str] = {}
 
 
@@ -164,10 +166,12 @@ def with_shares(runs: Sequence[RunRecord], names: Collection[str]) -> list[RunRe
 
 
 def _share(run: RunRecord, name: str, value: str, coded: Collection[str]) -> float | None:
-    """Return 1 if a run ended with the value, 0 if not, or None if the category was not kept."""
+    """Return 1 if a run ended with the value, 0 if not, or None if its category is unknown."""
     categories = categories_of(run)
     if name in categories:
         return float(categories[name] == value)
+    if name in run.details.get(UNKNOWN, ()):
+        return None
     if name in coded and run.metrics.get(stored_name(name)) is not None:
         return None
     return None if any(_says_not_kept(warning, name) for warning in run.caveats.of_model) else 0.0

@@ -2,4 +2,5 @@
 
 `run_tables` reads them, and `table_metrics` computes a number for each run from them. `rows` makes a
 point of each row, and `conditions` keeps other such rows from being read as steps in time.
+`dictionaries` reads metrics from the runs in which a dictionary has become a table.
 """

@@ -32,7 +32,7 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.results.records.categories import categories_of
+from quorumlab.sim_core.results.records.categories import UNKNOWN, categories_of
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns
 from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, metric_names
 from quorumlab.sim_core.results.tables.conditions import (
@@ -238,6 +238,8 @@ class _RowMaker:
             )
 
     def _details(self, run: RunRecord, cells: Mapping[str, Any]) -> dict[str, Any]:
+        if self._table.strings and not cells:
+            return run.details | {UNKNOWN: self._table.strings}
         strings = {name: cells[name] for name in self._table.strings if cells.get(name) is not None}
         if not strings:
             return run.details

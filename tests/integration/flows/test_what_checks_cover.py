@@ -149,3 +149,17 @@ def test_package_behind_the_library_of_a_command_counts(tmp_path):
     write({site / "inner.py": "RATE = 100"})
     assert ran(*model).values("x") == [100, 100]
     assert "inner 1.0 -> 2.0" in call("resume", "old", "experiment.replicates=3").err
+
+
+def test_check_seeds_numpy_for_a_module_that_is_imported_by_its_name():
+    wrapper = """
+import importlib
+
+def run():
+    return {"x": importlib.import_module("drift-model").draw()}
+"""
+    write({"m.py": wrapper, "drift-model.py": "from numpy.random import random as draw"})
+    done = ran("--model", "m.py:run")
+    assert len(set(done.values("x"))) == 2
+    assert "same seed differ" not in done.said
+    assert "unchecked" not in done.said

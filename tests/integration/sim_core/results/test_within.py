@@ -1,6 +1,7 @@
 """With `within`, each row of a returned table is a point. pandas and SciPy give the expected values."""
 
 import json
+import re
 import runpy
 from pathlib import Path
 
@@ -49,6 +50,17 @@ def fragile(size=100, seed=0):
 
 def diary(seed=0):
     return [{"day": n, "phase": "ab"[n > 3], "ill": n * seed} for n in range(8)]
+
+def gaps(size=1, seed=0):
+    rng = random.Random(f"{seed} {size}")
+    rows = [
+        {"rule": rule, "load": load, "cost": 10 * seed + extra + size + rng.gauss(0, 0.1),
+         "end": "ab"[seed % 2], "lanes": 2}
+        for rule, extra in (("any", 0), ("picky", 2))
+        for load in (1, 2, 3)
+        if rule == "any" or seed <= 10
+    ]
+    return {"rows": rows, "waits": [seed**2 * size, seed], "edges": seed**2}
 
 def number(seed=0):
     return seed
@@ -194,6 +206,49 @@ def test_rows_keep_the_other_results_of_their_run(by_hand):
     assert frame["model"].tolist() == expected["load"].tolist()
     assert (frame["end"] == "late").tolist() == (expected["delay"] > 130).tolist()
     assert frame[["delay", "edges"]].to_numpy().tolist() == [[1, 10]] * 6 + [[5, 50]] * 6
+
+
+@pytest.fixture(scope="module")
+def gaps():
+    seeds = f"experiment.seeds=[{','.join(map(str, range(1, 21)))}]"
+    settings = ("parameters.size=1,9", seeds, "experiment.replicates=20", "check_seed=false")
+    answer = (WITHIN, "+figures.cost={x:rule,y:cost}", "output.tables=true")
+    return ran("-m", "--model", "models.py:gaps", *settings, *answer, name="gaps")
+
+
+def test_rule_that_lacks_the_dear_seeds_is_not_called_cheaper(gaps):
+    sentence = " ".join(gaps.said.split("•")[1].split())
+    assert sentence.startswith("cost rises with size")
+    assert re.search("no clear effect of (load and )?rule", sentence)
+
+
+def test_constant_column_with_gaps_does_not_depend_on_the_factors(gaps):
+    said = " ".join(gaps.said.split())
+    assert "some runs have no finite value of lanes" in said
+    assert not re.search(r"lanes[^•]* also depend", said)
+
+
+@pytest.mark.usefixtures("gaps")
+def test_shares_leave_out_the_runs_that_lack_the_row():
+    means = quorumlab.load("gaps", metrics=["end=a"]).means
+    assert means["end=a"].tolist() == [0.5] * 12
+
+
+@pytest.mark.usefixtures("gaps")
+@pytest.mark.parametrize(
+    ("y", "values"),
+    [
+        ("each(waits)", [wait for seed in range(1, 21) for wait in (seed**2, seed)]),
+        ("edges", [seed**2 for seed in range(1, 21)]),
+    ],
+)
+def test_box_counts_a_result_of_the_whole_run_once(y, values, tmp_path):
+    file = tmp_path / "box.csv"
+    done = call("plot", "gaps", "--x", "size", "--y", y, "--kind", "box", "-o", str(file))
+    assert done.code == 0, done.err
+    box = pd.read_csv(file).iloc[0]
+    expected = [*pd.Series(values).quantile([0.25, 0.5, 0.75]), 20]
+    assert box[["q1", "value", "q3", "runs"]].tolist() == pytest.approx(expected)
 
 
 @pytest.mark.nightly

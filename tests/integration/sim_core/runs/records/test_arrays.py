@@ -18,6 +18,11 @@ def grow(n=3, seed=0):
     grid = rng.random((n, n), np.float32)
     return {"n_cells": n * n, "grid": grid, "cases": {f"c{i}": i * n for i in range(300)}}
 
+def tally(seed=0):
+    from collections import Counter
+    plain = {i: seed + i / 2 for i in range(seed)}
+    return {"n": seed, "plain": plain, "counts": Counter(range(seed, 2 * seed))}
+
 def vast(seed=0):
     return {"x": seed, "history": np.broadcast_to(0.0, (10_000, 10_000)), "last": np.eye(2)}
 
@@ -73,6 +78,14 @@ def test_arrays_and_dictionaries_are_read_back():
         results.table("grid")
     with pytest.raises(UserError, match="n-4"):
         results.arrays("grid", points=["n-4"])
+
+
+def test_dictionary_gives_its_metrics_also_in_the_runs_where_it_is_large():
+    seeds = ("experiment.seeds=[150,200,201,250]", "experiment.replicates=4", "check_seed=false")
+    ran("--model", "m.py:tally", *seeds, name="tally")
+    runs = quorumlab.load("tally").to_frame()
+    assert runs["plain.3"].tolist() == [151.5, 201.5, 202.5, 251.5]
+    assert runs["counts.210"].tolist() == [1, 1, 1, 0]
 
 
 @pytest.mark.nightly

@@ -1,0 +1,81 @@
+"""Give all runs the metrics of a dictionary that is small in some runs, and large in others.
+
+A small dictionary gives metrics such as `cases.flu`, and a large one is stored as a table of `key` and
+`value` (`model_process/reading/kept_data.py`). A mean of the metric would thus cover only the runs with few
+entries. So a run with the table gets each metric that any other run has.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.results.records.metric_columns import MetricColumns
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.records.state_counts import COUNTERS
+from quorumlab.sim_core.runs.records.stored import descriptions
+from quorumlab.sim_core.text.doubts import Doubt
+
+
+def with_large_dictionaries(workspace: Path, records: list[RunRecord]) -> list[RunRecord]:
+    """Return the runs with those metrics, or with a warning if a table cannot be read."""
+    for table, names in _small_forms(records):
+        try:
+            records = _with_entries(workspace, records, table, names)
+        except UserError as error:
+            doubt = Doubt("dictionary-unread", str(error), (table,))
+            records = [records[0].with_warnings([doubt]), *records[1:]]
+    return records
+
+
+def _small_forms(records: Sequence[RunRecord]) -> Iterator[tuple[str, set[str]]]:
+    """Yield each table's name with the metrics under that name, of the runs that lack the table."""
+    finished = [run for run in records if run.metrics]
+    tables = [tuple(descriptions(run.details)) for run in finished]
+    for table in sorted(set[str]().union(*tables)):
+        lacking = [run for run, own in zip(finished, tables, strict=True) if table not in own]
+        names = {name for name in metric_names(lacking) if name.startswith(f"{table}.")}
+        if names:
+            yield table, names
+
+
+def _with_entries(
+    workspace: Path, records: list[RunRecord], table: str, names: set[str]
+) -> list[RunRecord]:
+    from quorumlab.sim_core.results.tables.run_tables import RunTables  # imports pandas
+
+    tables = RunTables(workspace, records, table)
+    if not {"key", "value"} <= {*tables.schema.names}:
+        return records
+    is_counter = any(table in run.details.get(COUNTERS, ()) for run in records)
+    columns = MetricColumns()
+    updated = {}
+    for part in tables.parts:
+        run = part.run
+        entries = {
+            name: float(row["value"])
+            for row in tables.read(part, ["key", "value"]).to_pylist()
+            if isinstance(row["value"], int | float)
+            for name in names.intersection(f"{table}.{each}" for each in _spellings(row["key"]))
+        }
+        counters = run.details.get(COUNTERS, {})
+        counter = counters.get(table, {"names": [], "steps": []}) | {"at_end": True}
+        note = {COUNTERS: counters | {table: counter}} if is_counter else {}
+        metrics = columns.add({**run.metrics, **entries})
+        updated[run.number] = replace(run, metrics=metrics, details=run.details | note)
+    return [updated.get(run.number, run) for run in records]
+
+
+def _spellings(key: Any) -> list[str]:
+    """Return how a key of the table may be written in the name of a metric.
+
+    >>> _spellings("flu"), _spellings([1, 2]), _spellings(2.0)
+    (['flu'], ['1.2'], ['2.0', '2'])
+    """
+    if isinstance(key, list):
+        return [".".join(map(str, key))]
+    is_whole = isinstance(key, float) and key.is_integer()  # a column has one type for all keys
+    return [str(key), str(int(key))] if is_whole else [str(key)]
