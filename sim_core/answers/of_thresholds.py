@@ -14,6 +14,7 @@ from quorumlab.sim_core.answers.statements import Clause, Statement, preceded, s
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.thresholds.crossings import Crossing
 from quorumlab.sim_core.inference.thresholds.found import ANALYSIS, Boundary, Line
+from quorumlab.sim_core.inference.thresholds.search import FEWEST_RUNS
 from quorumlab.sim_core.text.escaping import for_mlflow
 from quorumlab.sim_core.text.messages import counted, joined
 
@@ -23,7 +24,8 @@ COLUMNS = ("name", "value", "low", "high")
 METHOD = (
     "The 95 % interval of a threshold reaches from the last value at which the mean was "
     "significantly on one side to the first at which it was significantly on the other, and assumes "
-    "no shape of the curve. The threshold itself is the root of a line through the means in that interval."
+    "no shape of the curve. The threshold itself is interpolated between the means in that interval, "
+    "after pooling neighbours that are out of order (centred isotonic regression)."
 )
 SEARCH = (
     "Points and replicates were added near each threshold to narrow its interval. All other "
@@ -165,10 +167,17 @@ def _side(boundary: Boundary, line: Line) -> str:
     sides = line.search.sides
     sure = sides.below or sides.above
     side, other = ("below", "above") if sides.below else ("above", "below")
+    if not any(sample.n_values for sample in line.search.curve.values()):
+        return "has no usable runs"
     if not sure:
-        return f"cannot be told from {_target(boundary)}"
+        n_runs = max((s.n_values for s in line.search.curve.values() if not s.is_final), default=0)
+        why = f" with only {counted(n_runs, 'replicate')}" if 0 < n_runs < FEWEST_RUNS else ""
+        return f"cannot be told from {_target(boundary)}{why}"
     if len(sure) == len(line.search.curve):
         return f"stays {side} {_target(boundary)}"
+    means = [sample.mean for sample in line.search.curve.values()]
+    if any(mean > 0 if sides.below else mean < 0 for mean in means):
+        return f"may pass {_target(boundary)}, but the runs are too few to show it clearly {other}"
     return f"is never clearly {other} {_target(boundary)}"
 
 
@@ -192,6 +201,11 @@ def _summary(boundary: Boundary) -> str:
 def _cautions(boundary: Boundary) -> Iterator[str]:
     lines = boundary.lines
     failed = [line for line in lines if line.has_failed_runs]
+    lacking = [
+        line
+        for line in lines
+        if any(0 < each.n_values < each.n_runs for each in line.search.curve.values())
+    ]
     at_limit = [line for line in lines if line.search.is_at_limit]
     stuck = [
         line
@@ -202,6 +216,7 @@ def _cautions(boundary: Boundary) -> Iterator[str]:
     key = f"thresholds.{boundary.name}"
     for concerned, words in (
         (failed, "points with a failed run are left out"),
+        (lacking, "runs without a value are left out"),
         (at_limit, f"the search has stopped at {key}.max_runs={boundary.asked.max_runs}"),
         (stuck, f"no further value of {boundary.x_name} can narrow the interval to half_width"),
     ):

@@ -95,7 +95,12 @@ def _of_thresholds(thresholds: Any) -> dict[str, list[str]]:
 def steering_outcomes(config: ExperimentConfig) -> dict[str, str]:
     """Return the formulas, by key, of the outcomes that a search or a stopping rule depends on."""
     named = named_metrics(config.model_dump(mode="json"))
-    steering = (names for key, names in named.items() if not key.startswith("comparison."))
+    searched = {f"thresholds.{name}.y" for name in config.searched_thresholds}
+    steering = (
+        names
+        for key, names in named.items()
+        if key in searched or not key.startswith(("comparison.", "thresholds."))
+    )
     used = {_without_threshold(name) for names in steering for name in names}
     formulas = {}
     for name, definition in reversed(config.named_outcomes.items()):  # each uses only earlier ones

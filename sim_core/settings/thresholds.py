@@ -23,9 +23,10 @@ class Threshold(Frozen):
     """The value of `x` at which the mean of `y` passes a level, or at which two curves cross."""
 
     x: str = Field(min_length=1)
-    """A numeric factor, or `step`. There is a threshold for each combination of the other factors."""
+    """A numeric factor, `step`, or the model's own clock. There is a threshold for each combination
+    of the other factors."""
     y: str = Field(min_length=1)
-    """An outcome, an expression or a formula. With `x: step`, a series or a formula of series."""
+    """An outcome, an expression or a formula. Over time, a series or a formula of series."""
     level: float | None = Field(None, allow_inf_nan=False)
     """The level that the mean of `y` passes."""
     between: dict[str, Any] = Field({}, max_length=1)

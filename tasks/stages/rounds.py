@@ -67,6 +67,10 @@ def expect_no_misspelt_metric(session: Session) -> None:
             if "(" in name or uses_length(name) or similar_names(name, known, likeness=0.8)
         ]
         expect_named(session.ledger, records, suspicious, key)
+    if session.config.named_thresholds:
+        from quorumlab.sim_core.methods.thresholds.checks import expect_no_misspelt_result
+
+        expect_no_misspelt_result(session.config, records, ledger)
 
 
 def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Iterator[Plan]:
@@ -101,6 +105,10 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
         history = History(session.ledger, session.experiment())
         if method.traits.is_sample:
             _check_named_metrics(session, history)
+        if config.named_thresholds and number == 1:
+            from quorumlab.sim_core.methods.thresholds.reading import expect_readable
+
+            expect_readable(config, history)
         if (progress := narrator.progress(history)) is not None:
             text, n_left = progress
             seconds = session.elapsed() / n_executed() * n_left if n_executed() else 0

@@ -209,7 +209,9 @@ class _Dispatcher:
         self._trusts: dict[str, Trust] = {}
         self._seeds = SeedWatch(session)
         self._has_unseen_metrics = bool(
-            session.config.named_outcomes or session.config.row_columns
+            session.config.named_outcomes
+            or session.config.row_columns
+            or session.config.named_thresholds
         ) or any(named_metrics(session.config.model_dump(mode="json")).values())
 
     def execute(

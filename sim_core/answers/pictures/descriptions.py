@@ -189,7 +189,7 @@ def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Itera
     names = [name for name in dict.fromkeys(behind) if name is not None]
     x = STEP
     if names and all(run.horizon == 1 for run in source.finished):  # a log may have its own clock
-        clocks = [name for name in series if is_named_like_a_time(name, source)]
+        clocks = [name for name in series if is_named_like_a_time(name, source.time.unit)]
         names = [name for name in names if name not in clocks]
         table = next(iter(names), "").rpartition(".")[0]
         names = [name for name in names if name.rpartition(".")[0] == table]

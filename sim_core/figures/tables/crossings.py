@@ -19,7 +19,7 @@ def with_crossings(table: FigureTable, figure: Figure, source: Source) -> Figure
     """Return a table with the marks of the thresholds that have its `x` and `y`."""
     is_median = table.kind == "courses" and "q1" in table.rows
     is_mean = figure.estimator in (None, "mean") and not (figure.relative_to or is_median)
-    if not is_mean or table.clock or table.rows.empty or table.rows["is_pooled"].any():
+    if not is_mean or table.rows.empty or table.rows["is_pooled"].any():
         return table
     marks = tuple(mark for boundary in source.boundaries for mark in _marks(table, boundary))
     return replace(table, crossings=marks, threshold=None) if marks else table
@@ -54,7 +54,7 @@ def _role(table: FigureTable, boundary: Boundary) -> str | None:
     """Return where a figure has the `x` of a threshold: as its own `x`, as the `rows` of a map, or not."""
     arrangement = table.arrangement
     if boundary.x is None:
-        return "x" if table.kind == "courses" else None
+        return "x" if table.kind == "courses" and table.clock == boundary.clock else None
     if arrangement.x is None or table.kind not in ("curves", "scatter", "map"):
         return None
     across, *colors = (

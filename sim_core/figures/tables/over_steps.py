@@ -72,9 +72,9 @@ def series_names(source: Source, labels: Collection[str]) -> list[str]:
     return [name for name in columns if name not in COLUMNS]
 
 
-def is_named_like_a_time(name: str, source: Source) -> bool:
-    """Return whether a series has the name of a clock. `output.time.unit` can add another name."""
-    is_named = source.time.unit in (name, name.rpartition(".")[2])
+def is_named_like_a_time(name: str, unit: str) -> bool:
+    """Return whether a series has the name of a clock. `unit`, from `output.time`, is another name."""
+    is_named = unit in (name, name.rpartition(".")[2])
     return is_named or any(pattern.fullmatch(name) for pattern in (LIKE_A_TIME, UNIT_OF_TIME))
 
 
@@ -106,6 +106,21 @@ def entries_over_time(
         )
         marked.append(entry._replace(is_theory=is_theory))
     return tuple(marked)
+
+
+def expect_of_clock(runs: AlignedRuns) -> None:
+    """Check that each series has a row for each time. This always holds in a stepped model."""
+    clock = runs.clock
+    if clock is None or any(run.horizon > 1 for run in runs.records):
+        return
+    table = clock.rpartition(".")[0]
+    others = sorted(runs.of_other_length)
+    others = [name for name in others if not (table and name.rpartition(".")[0] == table)]
+    if others:
+        raise UserError(
+            f"x: {some(others)} has another length than {clock}, so the times of its values are "
+            "unknown. Return both as columns of one table, as in {'log': rows}, or use x: step"
+        )
 
 
 class TimeCourses:
@@ -167,7 +182,7 @@ class TimeCourses:
             UserError: A series does not belong to the clock, the runs have too few times in
                 common, or shares are negative.
         """
-        self._expect_of_clock()
+        expect_of_clock(self._runs)
         self._expect_known_values()
         subject = self._subject
         courses = {}
@@ -188,20 +203,6 @@ class TimeCourses:
             else None
             for table_subject in subjects
         ]
-
-    def _expect_of_clock(self) -> None:
-        """Check that each series has a row for each time. This always holds in a stepped model."""
-        clock = self._clock
-        if clock is None or any(run.horizon > 1 for run in self._records):
-            return
-        table = clock.rpartition(".")[0]
-        others = sorted(self._runs.of_other_length)
-        others = [name for name in others if not (table and name.rpartition(".")[0] == table)]
-        if others:
-            raise UserError(
-                f"x: {some(others)} has another length than {clock}, so the times of its values are "
-                "unknown. Return both as columns of one table, as in {'log': rows}, or use x: step"
-            )
 
     def _expect_known_values(self) -> None:
         """Refuse to combine points whose uneven times may be a solver's, between which nothing is known."""

@@ -309,7 +309,7 @@ def _may_be_clock(figure: Figure, source: Source) -> bool:
     return (
         figure.kind in (None, "line", "shares", "runs")
         and not is_factor(figure.x, source.settings)
-        and is_named_like_a_time(figure.x, source)
+        and is_named_like_a_time(figure.x, source.time.unit)
     )
 
 

@@ -18,5 +18,5 @@ Terms
 
 A bracket assumes nothing about the shape of the curve. A fitted line would need fewer runs, but misses
 a threshold at a kink, at an onset or beside a jump in most trials (docs/decisions/README.md). So a line
-only gives the best guess inside the bracket, and steers the search.
+only steers the search.
 """

@@ -89,17 +89,29 @@ def _bracket(sides: Values) -> tuple[int, int]:
 
 
 def _best_guess(xs: Values, means: Values, weights: Values) -> float:
-    """Return where a line through the rising means of a bracket is 0, or else the middle."""
+    """Return where the rising means of a bracket pass 0, or else its middle."""
     is_log = is_wide(xs[0], xs[-1])
     places = np.log(xs) if is_log else xs
     guess = (places[0] + places[-1]) / 2
     is_known = np.isfinite(means)
     if is_known[0] and is_known[-1]:
-        shares = weights[is_known] / weights[is_known].sum()
-        centre = shares @ places[is_known]
-        offsets = places[is_known] - centre
-        slope = shares @ (offsets * means[is_known]) / (shares @ offsets**2)
-        if slope > 0:
-            guess = centre - shares @ means[is_known] / slope
-    guess = min(max(guess, places[0]), places[-1])
+        guess = _interpolated(places[is_known], means[is_known], weights[is_known])
     return float(min(max(math.exp(guess) if is_log else guess, xs[0]), xs[-1]))
+
+
+def _interpolated(places: Values, means: Values, weights: Values) -> float:
+    """Join the means by straight lines, and return the root.
+
+    Neighbours that fall, or that both are 0, are first pooled at their centre. That is centred
+    isotonic regression (Oron and Flournoy 2017).
+    """
+    pools: list[tuple[float, float, float]] = []
+    for place, mean, weight in np.column_stack([places, means, weights]).tolist():
+        pools.append((place, mean, weight))
+        while len(pools) > 1 and (pools[-2][1] > pools[-1][1] or pools[-2][1] == pools[-1][1] == 0):
+            pair = np.array([pools.pop(), pools.pop()])
+            total = pair[:, 2].sum()
+            centre, pooled = (pair[:, 2] / total) @ pair[:, :2]
+            pools.append((centre, pooled, total))
+    centres, rising, _ = np.array(pools).T
+    return float(np.interp(0, rising, centres))

@@ -44,7 +44,9 @@ class Boundary:
     rivals: tuple[str, ...] = ()
     """The words for the two curves of `between`. A crossing is rising if the first passes the second."""
     unit: str = ""
-    """The unit of the time."""
+    """The unit of the time, or the name of the clock."""
+    clock: str | None = None
+    """The series that holds the time, if `x` is a model's own clock."""
 
     @property
     def x_name(self) -> str:

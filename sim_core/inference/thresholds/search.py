@@ -2,8 +2,9 @@
 
 1. While a bracket has no value inside, try its middle. For a model without noise, that is bisection.
 2. A value whose side is unknown lies near the threshold, where runs show least. So test the two
-   values to either side of the best guess, and give them more replicates until their sides are clear.
-   They become the ends of a bracket of at most half the width.
+   values to either side of the root of a line through the bracket, and give them more replicates
+   until their sides are clear. They become the ends of a bracket of at most half the width.
+3. Confirm the ends of a narrow bracket with enough runs to show a rare result.
 
 All values are multiples of the half-width, or have two digits while the bracket spans magnitudes.
 So labels stay readable, later rounds meet the same values again, and so do later studies.
@@ -20,6 +21,8 @@ from decimal import ROUND_DOWN, Context, Decimal
 from types import MappingProxyType
 from typing import NamedTuple
 
+import numpy as np
+
 from quorumlab.sim_core.inference.thresholds.crossings import (
     Crossing,
     Curve,
@@ -32,6 +35,12 @@ GROWTH = 1.4
 """The factor by which the replicates of a value grow in a round."""
 FEWEST_RUNS = 10
 """The replicates of an added value, unless the model is exact."""
+FEWEST_RUNS_AT_ENDS = 72
+"""So many runs miss a result that occurs once in twenty with a chance of 2.5 %.
+
+With shared seeds, a rare loss that the first replicates lack is missing at every value. The curve
+then looks precise, and crosses in the wrong place.
+"""
 MOST_RUNS_UNGUIDED = 320
 """The replicates up to which the user's values grow while no crossing is known."""
 SHARE_OF_ENDS = 0.25
@@ -115,9 +124,10 @@ def _next_counts(curve: Curve, sides: Sides, goal: Goal) -> Counts:
             if not curve[x].is_final and curve[x].n_runs < MOST_RUNS_UNGUIDED
         }
     for crossing in sides.crossings:
-        if not is_narrow(crossing, goal.half_width):
-            for x, n in _narrowing(curve, crossing, goal).items():
-                wanted[x] = max(n, wanted.get(x, 0))
+        is_done = is_narrow(crossing, goal.half_width)
+        narrowing = {} if is_done else _narrowing(curve, crossing, goal)
+        for x, n in (narrowing or _confirming(curve, crossing)).items():
+            wanted[x] = max(n, wanted.get(x, 0))
     return dict.fromkeys(curve, max(wanted.values())) if goal.is_time and wanted else wanted
 
 
@@ -140,6 +150,15 @@ def _narrowing(curve: Curve, crossing: Crossing, goal: Goal) -> Counts:
     return wanted
 
 
+def _confirming(curve: Curve, crossing: Crossing) -> Counts:
+    """Return the replicates that the ends of a bracket need before a search accepts them."""
+    return {
+        x: FEWEST_RUNS_AT_ENDS
+        for x in (crossing.low, crossing.high)
+        if curve[x].n_runs < FEWEST_RUNS_AT_ENDS and not curve[x].is_final
+    }
+
+
 def _grown(n_runs: int, least: int = FEWEST_RUNS) -> int:
     return max(least, math.ceil(GROWTH * n_runs))
 
@@ -153,13 +172,31 @@ def _values_to_test(
     undecided = [x for x in inside if not curve[x].is_final]
     if undecided and not is_wide(low, high):
         spacing = _spacing((high - low) / 2, goal)
-        centre = round(crossing.value / float(spacing))
+        centre = round(_aim(curve, crossing, inside) / float(spacing))
         flanks = [_known_as(float((centre + side) * spacing), inside) for side in (-1, 1)]
         flanks = [x for x in flanks if low < x < high and (x in undecided or x not in curve)]
         if flanks:
             return flanks
     # Failed runs or a tie block the best values, or the bracket spans magnitudes.
     return [*_middle(low, inside[0], goal), *_middle(inside[-1], high, goal)] or undecided
+
+
+def _aim(curve: Curve, crossing: Crossing, inside: list[float]) -> float:
+    """Return where a line through the means of a bracket is 0, or else the middle.
+
+    A line misses a bend, but chance moves it less from round to round than the threshold's value.
+    """
+    low, high = crossing.low, crossing.high
+    rows = np.array([(x, curve[x].mean, curve[x].n_values) for x in (low, *inside, high)])
+    is_known = np.isfinite(rows[:, 1])
+    if is_known[0] and is_known[-1]:
+        xs, means, weights = rows[is_known].T
+        shares = weights / weights.sum()
+        offsets = xs - shares @ xs
+        slope = shares @ (offsets * means) / (shares @ offsets**2)
+        if slope > 0 if crossing.is_rising else slope < 0:
+            return float(min(max(shares @ xs - shares @ means / slope, low), high))
+    return (low + high) / 2
 
 
 def _known_as(x: float, known: list[float]) -> float:

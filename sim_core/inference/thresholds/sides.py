@@ -5,6 +5,7 @@ are far larger than the rest. Thirty small outbreaks look like a precise mean, a
 may be large. So the other samples of the curve say what a run can give:
 
 - If all runs of the curve have one of two values, as for yes or no, the test is the exact binomial one.
+  So it is if all runs say no, or all say yes: thirty times no does not show a chance below 1 %.
 - Otherwise the t test, with its correction for skewness, is joined by a second test. Suppose that a
   run can stray as far as it does at the neighbouring values. Some share of such runs would bring the
   mean to the level. The sample must be so large that it could hardly have missed them all.
@@ -39,6 +40,8 @@ class Sample(NamedTuple):
     """The one-sided p-value of the t test."""
     is_final: bool = False
     """Whether more runs cannot change the side: the model is exact, or a run has failed."""
+    unseen: float = math.nan
+    """If all results are 0 or all are 1, the distance of the other of these two."""
 
 
 def distances(values: Values, level: float | Values) -> Values:
@@ -52,11 +55,14 @@ def distances(values: Values, level: float | Values) -> Values:
     return np.where(np.abs(found) < ROUNDING * np.abs(values), 0.0, found)
 
 
-def sample_of(values: Values, *, is_exact: bool = False, has_failed: bool = False) -> Sample:
+def sample_of(
+    values: Values, *, level: float | None = None, is_exact: bool = False, has_failed: bool = False
+) -> Sample:
     """Summarise distances. NaN stands for a run that has finished without a value.
 
     Args:
         values: The distances `[n_runs]`.
+        level: The level, unless the distances are those between two curves.
         is_exact: Whether the model is known to use no randomness.
         has_failed: Whether a run has failed. The others are then no fair sample, so none counts.
     """
@@ -71,7 +77,9 @@ def sample_of(values: Values, *, is_exact: bool = False, has_failed: bool = Fals
         return Sample(n_runs, len(values), mean, p=float(math.isnan(mean)), is_final=True)
     if lowest == highest:
         is_clear = lowest != 0 and (is_exact or len(values) > 1)
-        return Sample(n_runs, len(values), lowest, lowest, highest, False, 1 - is_clear, is_exact)
+        others = {} if level is None else {-level: 1 - level, 1 - level: -level}
+        same = Sample(n_runs, len(values), lowest, lowest, highest, p=1 - is_clear)
+        return same._replace(is_final=is_exact, unseen=others.get(lowest, math.nan))
     scale = scale_of(values)
     test = t_test(values / scale)
     has_values_between = bool(((lowest < values) & (values < highest)).any())
@@ -81,8 +89,12 @@ def sample_of(values: Values, *, is_exact: bool = False, has_failed: bool = Fals
 
 def p_values(samples: Sequence[Sample]) -> Values:
     """Return for each sample of a curve the p-value of its mean lying on the other side."""
-    _, n, mean, lowest, highest, has_values_between, p, is_final = np.array(samples, float).T
+    _, n, mean, lowest, highest, has_values_between, p, is_final, unseen = np.array(
+        samples, float
+    ).T
     seen = {*lowest[~np.isnan(lowest)].tolist(), *highest[~np.isnan(highest)].tolist()}
+    if len(seen) == 1:
+        seen.update(unseen[~np.isnan(unseen)].tolist())
     with np.errstate(divide="ignore", invalid="ignore"):
         if len(seen) == 2 and min(seen) < 0 < max(seen) and not has_values_between.any():
             tested = _binomial(n, mean, min(seen), max(seen))

@@ -1,20 +1,36 @@
-"""Check a study's thresholds before the runs."""
+"""Check a study's thresholds before the runs, and against the first results."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.figures.tables.roles import Settings, is_factor
+from quorumlab.sim_core.figures.tables.values import formula_of
 from quorumlab.sim_core.inference.factors import PointResult, points_from
-from quorumlab.sim_core.methods.thresholds.lines import Lines, about, key_of, lines_of
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.methods.thresholds.lines import Lines, about, is_over_time, key_of, lines_of
 from quorumlab.sim_core.methods.thresholds.points import added_point
 from quorumlab.sim_core.methods.thresholds.reading import is_whole
-from quorumlab.sim_core.model_interface.registry import expect_metrics
-from quorumlab.sim_core.results.records.record import PointOrigin
+from quorumlab.sim_core.methods.thresholds.results import names_of_series
+from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
+from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
+from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
+from quorumlab.sim_core.results.records.record import (
+    PointOrigin,
+    RunRecord,
+    metric_names,
+    settings_by_label,
+)
 from quorumlab.sim_core.runs.planning.plan import Plan, result_relevant
-from quorumlab.sim_core.runs.points.slices import settings_of_point
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import full_name, settings_of_point
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import SampledDesign
-from quorumlab.sim_core.settings.metric_settings import named_metrics
-from quorumlab.sim_core.settings.thresholds import SECTION
+from quorumlab.sim_core.settings.figures import STEP
+from quorumlab.sim_core.settings.thresholds import SECTION, Threshold
+from quorumlab.sim_core.text.messages import expect_known, similar_names
 
 
 def check_thresholds(config: ExperimentConfig, plan: Plan) -> None:
@@ -29,14 +45,9 @@ def check_thresholds(config: ExperimentConfig, plan: Plan) -> None:
             "point or a design for sensitivity. Remove this setting",
             key=SECTION,
         )
-    for key, names in named_metrics(config.model_dump(mode="json")).items():
-        if key.startswith(SECTION):
-            expect_metrics(config, key, names)
     if config.searched_thresholds:
         with about(next(iter(config.searched_thresholds))):
             _check_replicates(config)
-    if config.row_columns:  # only the runs show the values of those factors
-        return
     origins = [PointOrigin(point.parts, point.derived, point.coordinates) for point in plan.points]
     points = points_from(plan.labels, plan.values, origins, [{}] * len(origins))
     settings = {
@@ -44,10 +55,74 @@ def check_thresholds(config: ExperimentConfig, plan: Plan) -> None:
         for point, each, values in zip(plan.points, plan.configs, plan.values, strict=True)
     }
     for name, asked in config.named_thresholds.items():
+        _check_declared_results(config, name, asked, settings)
         with about(name):
-            lines = lines_of(asked, config.comparison.where, points, settings)
+            if config.row_columns:  # only the runs show the values of those factors
+                _check_factors_of_rows(config, asked, plan, settings)
+                continue
+            lines = lines_of(asked, config, points, settings)
             if asked.half_width is not None:
                 _check_values(config, plan, points, lines, asked.half_width)
+
+
+def expect_no_misspelt_result(
+    config: ExperimentConfig, records: Sequence[RunRecord], ledger: Ledger
+) -> None:
+    """Check the names in each threshold against the first results, before more runs start.
+
+    A name that resembles no known one is accepted, since a later run may be the first to report it.
+
+    Raises:
+        ConfigurationError: a name looks like a misspelling, or a formula cannot be read.
+    """
+    finished = [run for run in records if run.state == State.FINISHED]
+    settings = settings_by_label(records)
+    for name, asked in config.named_thresholds.items() if finished else ():
+        is_time = is_over_time(asked, config, settings)
+        known = names_of_series(finished, ledger) if is_time else metric_names(finished)
+        with about(name):
+            operands = formula_of(asked.y, known).operands
+            suspicious = [
+                each
+                for each in (*operands, *([asked.x] if is_time else []))
+                if each != STEP and not is_numeric_setting(records, each)
+                if "(" in each or similar_names(each, known, likeness=0.8)
+            ]
+            if is_time:
+                expect_known("series", suspicious, known)
+            else:
+                expect_named(ledger, with_expressions(ledger, finished, suspicious), suspicious)
+
+
+def _check_declared_results(
+    config: ExperimentConfig, name: str, asked: Threshold, settings: Settings
+) -> None:
+    """Check `y` and a clock, if the model declares its results."""
+    model = load_model(config.model)
+    is_time = is_over_time(asked, config, settings)
+    known = model.series if is_time else model.metrics
+    if not known:
+        return
+    with about(name):
+        operands = formula_of(asked.y, known).operands
+        results = [each for each in operands if each != STEP and not is_factor(each, settings)]
+        if is_time:
+            expect_known("factor or series", [asked.x], [*known, STEP])
+            expect_known("series", results, [*known])
+    if not is_time:
+        expect_metrics(config, f"{SECTION}.{name}.y", results)
+
+
+def _check_factors_of_rows(
+    config: ExperimentConfig, asked: Threshold, plan: Plan, settings: Settings
+) -> None:
+    """Check that each factor that a threshold names is a setting or a column of `within`."""
+    columns = [*config.row_columns, *(name.rpartition(".")[2] for name in config.row_columns)]
+    swept = [plain_name(key) for values in plan.values for key in values]
+    named = [*asked.between, *asked.where]
+    named += [] if is_over_time(asked, config, settings) else [asked.x]
+    unknown = [name for name in named if not is_factor(full_name(name, settings), settings)]
+    expect_known("factor", unknown, list(dict.fromkeys([*swept, *columns])))
 
 
 def _check_replicates(config: ExperimentConfig) -> None:

@@ -9,18 +9,19 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.figures.tables.roles import Settings, cells_of, layout_with
+from quorumlab.sim_core.figures.tables.over_steps import is_named_like_a_time
+from quorumlab.sim_core.figures.tables.roles import Settings, cells_of, is_factor, layout_with
 from quorumlab.sim_core.inference.factors import Factor, PointResult
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.runs.points.derived import is_within
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import (
-    Where,
     conditions_of,
     equal_levels,
     full_name,
     selected,
 )
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.thresholds import SECTION, Threshold
 from quorumlab.sim_core.text.messages import expect_known, listed
@@ -60,14 +61,22 @@ def about(name: str) -> Iterator[None]:
         raise ConfigurationError(error, key=f"{SECTION}.{name}", code=error.code) from error
 
 
+def is_over_time(asked: Threshold, config: ExperimentConfig, settings: Settings) -> bool:
+    """Return whether `x` is the step, or can only be a model's own clock."""
+    return asked.x == STEP or (
+        is_named_like_a_time(asked.x, config.output.time.unit)
+        and not is_factor(full_name(asked.x, settings), settings)
+    )
+
+
 def lines_of(
-    asked: Threshold, of_study: Where, points: Sequence[PointResult], settings: Settings
+    asked: Threshold, config: ExperimentConfig, points: Sequence[PointResult], settings: Settings
 ) -> Lines:
     """Return the lines of a threshold.
 
     Args:
         asked: The description of the threshold.
-        of_study: The study's own slice. If both name a factor, the threshold's values apply.
+        config: The study. If its `where` and the threshold's name a factor, the latter applies.
         points: The user's points.
         settings: The settings of each point, by label.
 
@@ -77,20 +86,21 @@ def lines_of(
     between = conditions_of(asked.between)
     where = {
         plain_name(full_name(name, settings)): values
-        for conditions in (conditions_of(of_study), conditions_of(asked.where), between)
+        for conditions in (*map(conditions_of, (config.comparison.where, asked.where)), between)
         for name, values in conditions.items()
     }
     if between and [len(set(map(str, values))) for values in between.values()] != [2]:
         raise UserError("between needs one factor with two values, as in {policy: [spray, refuge]}")
     labels = set(selected(settings, where))
     chosen = [point for point in points if point.label in labels]
-    keys = [full_name(name, settings) for name in (*between, asked.x) if name != STEP]
+    is_time = is_over_time(asked, config, settings)
+    keys = [full_name(name, settings) for name in (between if is_time else (*between, asked.x))]
     layout = layout_with(keys, chosen, settings, points) or cells_of(chosen)
     factors = {factor.name: factor for factor in layout.factors}
-    expect_known("factor", map(plain_name, keys), [*factors, STEP])
-    if len(set(map(plain_name, keys))) < len(keys):
+    expect_known("factor", map(plain_name, keys), [*factors, *([] if is_time else [STEP])])
+    if STEP in between or len(set(map(plain_name, keys))) < len(keys):
         raise UserError("x and between need different factors")
-    x = None if asked.x == STEP else factors.pop(plain_name(keys[-1]))
+    x = None if is_time else factors.pop(plain_name(keys[-1]))
     rival = factors.pop(plain_name(keys[0])) if between else None
     pair = _pair(rival, *between.values()) if rival else []
     others = tuple(factors[f.name] for f in _in_order(layout) if f.name in factors)

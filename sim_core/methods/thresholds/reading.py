@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 from typing import NamedTuple
+
+import numpy as np
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_thresholds import with_boundaries
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.inference.factors import Factor, points_of
 from quorumlab.sim_core.inference.thresholds.crossings import Curve, sides_of
 from quorumlab.sim_core.inference.thresholds.found import Boundary, Line
@@ -27,12 +30,15 @@ from quorumlab.sim_core.methods.thresholds.lines import (
 from quorumlab.sim_core.methods.thresholds.results import (
     PointRuns,
     single_values,
+    values_over_clock,
     values_over_steps,
 )
+from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.records.record import settings_by_label
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.text.doubts import Doubt
 
 NO_THRESHOLD = "no-threshold"
@@ -75,6 +81,16 @@ def searches(config: ExperimentConfig, so_far: History) -> list[Reading]:
     return [Reading(name, config, so_far) for name in names]
 
 
+def expect_readable(config: ExperimentConfig, so_far: History) -> None:
+    """Check each threshold against the runs of the user's own points.
+
+    Raises:
+        ConfigurationError: a factor or a result does not exist.
+    """
+    for name in config.named_thresholds if _has_results(so_far) else ():
+        Reading(name, config, so_far)
+
+
 def _has_results(so_far: History) -> bool:
     """Return whether any run has finished. Before that, the names of results are unknown."""
     return any(run.state == State.FINISHED for run in so_far.records)
@@ -98,25 +114,53 @@ class Reading:
         with about(name):
             points = points_of(given.labels, given.records)
             settings = settings_by_label(given.records)
-            lines = lines_of(asked, config.comparison.where, points, settings)
-            self._x = lines.x
-            self._times: list[float] = []
-            if lines.x is None:
-                steps, self._runs = values_over_steps(records, asked.y, so_far.ledger)
-                self._times = config.output.time.at(steps).tolist()
+            self._lines = lines_of(asked, config, points, settings)
+            self._x = self._lines.x
+            self._clock = asked.x if self._x is None and asked.x != STEP else None
+            ledger = so_far.ledger
+            if self._x is not None:
+                self._runs = single_values(records, asked.y, ledger)
+            elif self._clock is None:
+                self._runs = values_over_steps(records, asked.y, ledger, config.output.time)
             else:
-                self._runs = single_values(records, asked.y, so_far.ledger)
-        self.requests: list[Request] = []
+                self._runs = values_over_clock(records, asked, ledger, is_exact=self._is_exact)
+                for line in self._lines.lines:
+                    points_runs = [self._runs[curve[NO_X]] for curve in line.curves]
+                    _expect_shared_times(self._clock, points_runs)
+        self._name = name
+        self._unit = self._clock or config.output.time.unit
+
+    @cached_property
+    def boundary(self) -> Boundary:
+        """The thresholds of all lines."""
+        lines = self._lines
         found = list(map(self._line, lines.lines))
-        unit = config.output.time.unit
-        self.boundary = Boundary(name, asked, lines.x, lines.others, found, lines.rivals, unit)
+        described = lines.x, lines.others, found, lines.rivals, self._unit, self._clock
+        return Boundary(self._name, self._asked, *described)
+
+    @cached_property
+    def requests(self) -> list[Request]:
+        """The replicates that the searches are waiting for."""
+        requests: list[Request] = []
+        for line, found in zip(self._lines.lines, self.boundary.lines, strict=True):
+            wanted = _of_points(found.search.wanted, is_time=self._x is None)
+            for given, curve in zip(line.curves, self._curves(line), strict=True):
+                beside = next(iter(given.values()))
+                requests += (Request(beside, x, curve.get(x), n) for x, n in wanted.items())
+        return requests
+
+    def _curves(self, line: PointLine) -> list[Labels]:
+        x = self._x
+        return [with_added(each, x, self._points) if x else each for each in line.curves]
 
     def _line(self, line: PointLine) -> Line:
         asked = self._asked
         x = self._x
-        curves = [with_added(each, x, self._points) if x else each for each in line.curves]
+        curves = self._curves(line)
         labels = frozenset(label for curve in line.curves for label in curve.values())
-        read = _LineReader(curves, self._runs, asked.level, self._times, is_exact=self._is_exact)
+        read = _LineReader(
+            curves, self._runs, asked.level, is_time=x is None, is_exact=self._is_exact
+        )
         planned = {
             place: min(self._n_given[curve[place]] for curve in line.curves)
             for place in line.curves[0]
@@ -134,15 +178,12 @@ class Reading:
                 is_exact=self._is_exact,
             )
             search = searched(first, read.if_ended, goal)
-            self.requests += self._requests(line, curves, read.of_points(search.wanted))
         return Line(line.values, labels, search, read.has_met_failure)
 
-    def _requests(
-        self, line: PointLine, curves: Sequence[Labels], wanted: Counts
-    ) -> Iterator[Request]:
-        for given, curve in zip(line.curves, curves, strict=True):
-            beside = next(iter(given.values()))
-            yield from (Request(beside, x, curve.get(x), n) for x, n in wanted.items())
+
+def _of_points(counts: Counts, *, is_time: bool) -> Counts:
+    """Return the replicates of points, given those of the rule. All times are one point."""
+    return {NO_X: max(counts.values())} if is_time and counts else counts
 
 
 class _LineReader:
@@ -153,20 +194,16 @@ class _LineReader:
         curves: Sequence[Labels],
         runs: Mapping[str, PointRuns],
         level: float | None,
-        times: Sequence[float],
         *,
+        is_time: bool,
         is_exact: bool,
     ) -> None:
         self._curves = curves
         self._runs = runs
         self._level = level
-        self._times = times
+        self._is_time = is_time
         self._is_exact = is_exact
         self.has_met_failure = False
-
-    def of_points(self, counts: Counts) -> Counts:
-        """Return the replicates of points, given those of the rule. All times are one point."""
-        return {NO_X: max(counts.values())} if self._times and counts else counts
 
     def n_ended(self, x: float) -> int:
         """Return how many replicates have ended at a value, on all curves."""
@@ -174,7 +211,7 @@ class _LineReader:
 
     def if_ended(self, counts: Counts) -> Curve | None:
         """Return the samples that the rule asks for, or None if runs are missing."""
-        counts = self.of_points(counts)
+        counts = _of_points(counts, is_time=self._is_time)
         return (
             self.samples(counts) if all(self.n_ended(x) >= n for x, n in counts.items()) else None
         )
@@ -184,10 +221,31 @@ class _LineReader:
         samples: dict[float, Sample] = {}
         for x, n in counts.items():
             points = [self._runs[curve[x]] for curve in self._curves]
-            level = points[1].values[:n] if self._level is None else self._level
             has_failed = any(any(point.has_failed[:n]) for point in points)
             self.has_met_failure |= has_failed
-            columns = distances(points[0].values[:n], level).T
-            for place, column in zip(self._times or [x], columns, strict=True):
-                samples[place] = sample_of(column, is_exact=self._is_exact, has_failed=has_failed)
-        return samples
+            places, values = [x], [point.values for point in points]
+            if self._is_time:
+                places, values = _at_shared_times(points)
+            level = values[1][:n] if self._level is None else self._level
+            columns = distances(values[0][:n], level).T
+            for place, column in zip(places, columns, strict=True):
+                samples[place] = sample_of(
+                    column, level=self._level, is_exact=self._is_exact, has_failed=has_failed
+                )
+        return samples or dict.fromkeys(counts, Sample(0, is_final=True))
+
+
+def _at_shared_times(points: Sequence[PointRuns]) -> tuple[list[float], list[Values]]:
+    """Return the times that one point or two have, and the values of each point there."""
+    times = np.intersect1d(points[0].times, points[-1].times)
+    return times.tolist(), [each.values[:, np.searchsorted(each.times, times)] for each in points]
+
+
+def _expect_shared_times(clock: str, points: Sequence[PointRuns]) -> None:
+    """Refuse two curves that have no time in common besides their start and their end."""
+    if len(_at_shared_times(points)[0]) <= 2 < min(len(point.times) for point in points):
+        raise UserError(
+            f"between needs both curves at the same {clock}, but they report at different times, as "
+            "a solver with adaptive steps does. Let the model report at the same times in all "
+            "points (for SciPy, with t_eval)"
+        )

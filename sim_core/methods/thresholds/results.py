@@ -1,15 +1,21 @@
-"""Read the value of `y` from each run: a number, or with `x: step` one for each step."""
+"""Read the value of `y` from each run: a number, or one for each time."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+import math
+from collections.abc import Callable, Collection, Mapping, Sequence
+from decimal import Decimal
 from functools import partial
 from typing import NamedTuple
 
 import numpy as np
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.tables.over_steps import entries_over_time, series_names
+from quorumlab.sim_core.figures.tables.over_steps import (
+    entries_over_time,
+    expect_of_clock,
+    series_names,
+)
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import Entry
 from quorumlab.sim_core.figures.tables.values import (
@@ -24,19 +30,30 @@ from quorumlab.sim_core.results.means.per_draw import per_draw
 from quorumlab.sim_core.results.outcomes.formulas import setting_of
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
+from quorumlab.sim_core.results.series.batches import Batch
 from quorumlab.sim_core.results.series.curves import DrawMeans
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.settings.figures import STEP
+from quorumlab.sim_core.settings.metrics.arithmetic import Formula
+from quorumlab.sim_core.settings.thresholds import Threshold
 from quorumlab.sim_core.text.formatting import some
+from quorumlab.sim_core.text.messages import expect_known
+
+FEWEST_TIMES = 100
+"""A clock of random events is read at about so many times, or at more for a small half-width."""
+MOST_TIMES = 2_000
 
 
 class PointRuns(NamedTuple):
     """The replicates of a point, up to the first that has not ended."""
 
     values: Values
-    """`[n_runs, n_steps]`, with one step for a single number. NaN where a run has no value."""
+    """`[n_runs, n_times]`, with one column for a single number. NaN where a run has no value."""
     has_failed: Sequence[bool]
+    times: Sequence[float] = ()
+    """The time of each column, if `x` is the time."""
 
 
 def single_values(records: Sequence[RunRecord], y: str, ledger: Ledger) -> dict[str, PointRuns]:
@@ -56,40 +73,141 @@ def single_values(records: Sequence[RunRecord], y: str, ledger: Ledger) -> dict[
 
 
 def values_over_steps(
-    records: Sequence[RunRecord], y: str, ledger: Ledger
-) -> tuple[Values, dict[str, PointRuns]]:
-    """Return the steps, and the runs of each point. A run that stopped early keeps its final value.
+    records: Sequence[RunRecord], y: str, ledger: Ledger, time: TimeConfig
+) -> dict[str, PointRuns]:
+    """Return the runs of each point, by label. A run that stopped early keeps its final value.
 
     Raises:
         UserError: `y` has no values at several steps.
     """
-    steps_of = partial(steps_in_parts, ledger)
-    source = Source(records, ledger=ledger, steps_of=steps_of)
-    series = series_names(source, source.examples)
-    entries_over_time([Entry(y, y)], series, source, None)
+    formula, used, aligned = _series_of(records, y, ledger, None)
+    steps = aligned.grid(used)
+
+    def values(batch: Batch) -> Values:
+        series = {name: aligned.values(batch, name, steps) for name in used}
+        return _evaluated(formula, batch, series | {STEP: steps}, len(steps))
+
+    times = dict.fromkeys(aligned.labels, np.asarray(time.at(steps), dtype=float))
+    return _over_time(records, y, aligned, times, values)
+
+
+def values_over_clock(
+    records: Sequence[RunRecord], asked: Threshold, ledger: Ledger, *, is_exact: bool
+) -> dict[str, PointRuns]:
+    """Return the runs of each point at some times of the clock `x`, with the values of a figure.
+
+    Raises:
+        UserError: `x` is no clock, or `y` has no values at its times.
+    """
+    formula, used, aligned = _series_of(records, asked.y, ledger, asked.x)
+    times = _times_of_points(aligned, used, asked.half_width, is_exact=is_exact)
+
+    def alone(run: Batch) -> tuple[Values, Values]:
+        own, series = aligned.alone(run, used)
+        return own, _evaluated(formula, run, series | {asked.x: own}, len(own))[0]
+
+    def values(batch: Batch) -> Values:
+        runs = [alone(batch.rows(slice(row, row + 1))) for row in range(len(batch.records))]
+        return aligned.held(batch.label, runs, times[batch.label])
+
+    return _over_time(records, asked.y, aligned, times, values)
+
+
+def names_of_series(records: Sequence[RunRecord], ledger: Ledger) -> list[str]:
+    """Return the names of the series that the runs have stored."""
+    source = Source(records, ledger=ledger, steps_of=partial(steps_in_parts, ledger))
+    return series_names(source, source.examples)
+
+
+def _series_of(
+    records: Sequence[RunRecord], y: str, ledger: Ledger, clock: str | None
+) -> tuple[Formula, list[str], AlignedRuns]:
+    """Return the formula of `y`, the series in it, and their runs."""
+    source = Source(records, ledger=ledger)
+    series = names_of_series(records, ledger)
+    expect_known("factor or series", filter(None, [clock]), series)
+    entries_over_time([Entry(y, y)], series, source, clock)
     formula = formula_of(y, series)
-    used = [name for name in formula.operands if name in series]
-    aligned = AlignedRuns(steps_of, source.finished, used)
+    used = [name for name in formula.operands if name in series and name != clock]
+    aligned = AlignedRuns(partial(steps_in_parts, ledger), source.finished, used, clock)
     if not used or not all(map(aligned.has_steps, used)):
         raise UserError(
-            f"x: {STEP} needs a series with values at two steps or more, but {y} has none"
+            f"x: {clock or STEP} needs a series with values at two steps or more, but {y} has none"
         )
-    steps = aligned.grid(used)
+    if clock is not None:
+        if aligned.does_clock_fall or not aligned.has_steps(clock):
+            raise UserError(f"x: {clock} is no clock, since it is one number or falls within a run")
+        expect_of_clock(aligned)
+    return formula, used, aligned
+
+
+def _times_of_points(
+    aligned: AlignedRuns, used: Sequence[str], half_width: float | None, *, is_exact: bool
+) -> dict[str, Values]:
+    """Return the times at which each point is tested.
+
+    Random events get round times. A model without noise may be a solver with adaptive steps. Like
+    samples, it gets only its own times, since nothing is known between them.
+    """
+    clock = aligned.times
+    grid = clock.grid
+    if clock.are_samples:
+        return {label: grid[clock.of_curve([label], grid)] for label in aligned.labels}
+    if is_exact:
+        return {
+            batch.label: aligned.alone(batch.rows(slice(1)), used)[0]
+            for batch in aligned.batches(aligned.labels, len(grid))
+        }
+    return dict.fromkeys(aligned.labels, _round_times(grid[0], grid[-1], half_width))
+
+
+def _round_times(first: float, last: float, half_width: float | None) -> Values:
+    """Return the multiples of 1, 2 or 5 times a power of ten that span some times.
+
+    >>> _round_times(0.03, 30.0, None)[:3].tolist(), _round_times(0, 30.0, 0.06)[:3].tolist()
+    ([0.2, 0.4, 0.6], [0.0, 0.05, 0.1])
+    """
+    span = last - first or 1.0
+    most = max(min(span / FEWEST_TIMES, half_width or math.inf), span / MOST_TIMES)
+    power = Decimal(1).scaleb(math.floor(math.log10(most)) - 1)
+    spacing = max(n * power for n in (5, 10, 20, 50) if float(n * power) <= most)
+    start, stop = math.ceil(first / float(spacing)), math.floor(last / float(spacing))
+    return np.array([float(n * spacing) for n in range(start, stop + 1)])
+
+
+def _evaluated(
+    formula: Formula, batch: Batch, series: Mapping[str, Values], n_times: int
+) -> Values:
+    settings = {
+        name: np.array([[setting_of(run, name)] for run in batch.records], float)
+        for name in set(formula.operands) - series.keys()
+    }
+    return evaluated(formula, {**series, **settings}, (len(batch.records), n_times))
+
+
+def _over_time(
+    records: Sequence[RunRecord],
+    y: str,
+    aligned: AlignedRuns,
+    times: Mapping[str, Values],
+    values_of: Callable[[Batch], Values],
+) -> dict[str, PointRuns]:
+    """Return the runs of each point, at those of its times at which it has a value."""
     draws = DrawMeans(records)
     rows: dict[str, dict[int, Values]] = {}
-    for batch in aligned.batches(aligned.labels, len(steps)):
-        operands = {name: aligned.values(batch, name, steps) for name in used} | {STEP: steps}
-        for name in set(formula.operands) - operands.keys():
-            operands[name] = np.array([[setting_of(run, name)] for run in batch.records], float)
-        values = evaluated(formula, operands, (len(batch.records), len(steps)))
-        for run, row in zip(batch.records, values, strict=True):
+    for batch in aligned.batches(aligned.labels, max(map(len, times.values()))):
+        for run, row in zip(batch.records, values_of(batch), strict=True):
             for mean in draws.add(y, [run], row[np.newaxis])[1]:
                 number = run.replicate if run.draw is None else run.draw
                 rows.setdefault(batch.label, {})[number] = mean
-    return steps, {
-        label: _point_runs(runs, rows.get(label, {}), len(steps))
-        for label, runs in _ended(records).items()
-    }
+    points = {}
+    for label, runs in _ended(records).items():
+        own = times.get(label, np.empty(0))
+        values, has_failed, _ = _point_runs(runs, rows.get(label, {}), len(own))
+        is_known = ~np.isnan(values).all(axis=0)
+        rounded = [float(f"{time:.12g}") for time in own[is_known]]
+        points[label] = PointRuns(values[:, is_known], has_failed, rounded)
+    return points
 
 
 def _ended(records: Sequence[RunRecord]) -> dict[str, list[RunRecord]]:
@@ -110,4 +228,6 @@ def _point_runs(
 ) -> PointRuns:
     lacking = [None] * n_steps
     values = np.array([rows.get(run.replicate, lacking) for run in runs], dtype=float)
-    return PointRuns(values.reshape(-1, n_steps), [run.state != State.FINISHED for run in runs])
+    return PointRuns(
+        values.reshape(len(runs), n_steps), [run.state != State.FINISHED for run in runs]
+    )

@@ -35,7 +35,7 @@ def trial(
         arguments = x, place, numbers[key][:n_runs]
         has_failed = curve.fails is not None and curve.fails(*arguments).any()
         values = distances(curve.runs(*arguments), curve.level)
-        return sample_of(values, is_exact=curve.is_exact, has_failed=has_failed)
+        return sample_of(values, level=curve.level, is_exact=curve.is_exact, has_failed=has_failed)
 
     def read(counts):
         return {x: sample(x, n_runs) for x, n_runs in counts.items()}

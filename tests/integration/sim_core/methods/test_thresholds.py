@@ -1,6 +1,7 @@
 """Thresholds of whole studies, on models whose thresholds follow from their formulas."""
 
 import json
+import math
 import shutil
 from pathlib import Path
 
@@ -13,6 +14,7 @@ from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import attempt, ran, shared_project, write
 
 MODELS = """
+import math
 import random
 
 def fire(density=0.5, wind=0, place=0.537, rule="a", seed=0):
@@ -26,6 +28,26 @@ def fragile(density=0.5, seed=0):
     if 0.41 < density < 0.59:
         raise ValueError("too near")
     return {"burnt": density - 0.5 + random.Random(seed).gauss(0, 0.001)}
+
+def patchy(density=0.5, seed=0):
+    if density == 0.2:
+        raise ValueError("too thin")
+    return {"burnt": fire(density, seed=seed)["burnt"] if seed % 3 else None}
+
+def rules(density=0.5, seed=0):
+    return [{"rule": "a", "score": density}, {"rule": "b", "score": 2 * density}]
+
+def shop(rate=1.0, seed=0):
+    chance = random.Random(f"{seed} {rate}")
+    times = [0.0]
+    while (time := times[-1] + chance.expovariate(rate)) < 20:
+        times.append(time)
+    log = [{"time": time, "served": n} for n, time in enumerate(times)]
+    return {"log": [*log, {"time": 20.0, "served": len(times) - 1}]}
+
+def decay(start=1, power=1):
+    times = [(n / 4) ** power * (start if power > 1 else 1) for n in range(13)]
+    return {"t": times, "left": [start * math.exp(-start * t) for t in times]}
 
 class Farm:
     def __init__(self, policy="spray", seed=0):
@@ -42,6 +64,7 @@ FILES = {"tipping.py": MODELS}
 FAST = ("isolation=none", "check_seed=false")
 FIRE = ("--model", "tipping.py:fire", "-m", "parameters.density=0.2,0.4,0.6,0.8", *FAST)
 EXACT = ("--model", "tipping.py:exact", "-m", "parameters.size=1,1000", *FAST)
+DECAY = ("--model", "tipping.py:decay", "-m", "parameters.start=1,3")
 WINDS = (*FIRE, "parameters.wind=0,10", "experiment.replicates=6")
 STORED = "thresholds.critical={x: density, y: burnt, level: 0}"
 SEARCHED = "thresholds.critical={x: density, y: burnt, level: 0, half_width: 0.02}"
@@ -165,6 +188,79 @@ def test_two_curves_cross_over_time():
 
 
 @pytest.mark.nightly
+def test_too_few_runs_do_not_deny_a_crossing():
+    arguments = "--model", "tipping.py:Farm", "parameters.policy=refuge", *FAST
+    asked = "thresholds.a={x: step, y: profit, level: 2}"
+    ran(*arguments, "simulation.steps=90", "experiment.replicates=4", asked, name="few")
+    words = "profit may pass 2, but the runs are too few to show it clearly below"
+    assert words in quorumlab.load("few").answer
+
+
+@pytest.mark.nightly
+def test_clock_of_random_events_is_a_time():
+    ran(
+        *("--model", "tipping.py:shop", "-m", "parameters.rate=1,2", *FAST),
+        "thresholds.full={x: log.time, y: log.served, level: 10, half_width: 1}",
+        name="shop",
+    )
+    results = quorumlab.load("shop")
+    frame = results.thresholds
+    assert covers(frame, [10, 5])  # the mean of a Poisson process is rate * time
+    assert (frame["high"] - frame["low"]).max() <= 2 + 1e-9
+    assert "log.served rises above 10 at log.time " in results.answer
+
+    def diamonds(x):
+        lines = results.figure(x=x, y="log.served", color="rate").axes[0].lines
+        return [line.get_xdata()[0] for line in lines if line.get_marker() == "D"]
+
+    assert diamonds("log.time") == frame["value"].tolist()
+    assert diamonds("step") == []
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("power", "gaps"), [(1, [[0.5, 0.75], [0, 0.25]]), (2, [[0.5625, 1], [0.1875, 0.75]])]
+)
+def test_clock_of_a_solver_gives_the_gap_between_its_own_times(power, gaps):
+    asked = "thresholds.half={x: t, y: left / start, level: 0.5}"
+    ran(*DECAY, f"parameters.power={power}", asked, name=f"decay{power}")
+    frame = quorumlab.load(f"decay{power}").thresholds
+    assert covers(frame, [math.log(2), math.log(2) / 3])
+    assert frame[["low", "high"]].to_numpy().tolist() == gaps
+
+
+@pytest.mark.nightly
+def test_two_curves_of_a_solver_need_the_same_times():
+    asked = "thresholds.equal={x: t, y: left, between: {start: [1, 3]}}"
+    ran(*DECAY, asked, name="equal")
+    assert covers(quorumlab.load("equal").thresholds, math.log(3) / 2)
+    done = attempt(*DECAY, "parameters.power=2", asked)
+    assert done.code == 2
+    assert "with t_eval" in done.err
+
+
+@pytest.mark.nightly
+def test_threshold_of_an_outcome_can_be_added_to_a_study_with_a_stopping_rule():
+    until = "experiment.until={metrics: [burnt], half_width: 1}"
+    arguments = *FIRE, until, "outcomes.twice=2 * burnt"
+    before = ran(*arguments, name="until")
+    after = ran(*arguments, STORED.replace("burnt", "twice"), name="until")
+    assert after.keys == before.keys
+    assert "twice cannot be told from 0 with only 2 replicates" in quorumlab.load("until").answer
+
+
+@pytest.mark.nightly
+def test_answer_says_which_runs_are_left_out():
+    thin = "thresholds.thin={x: density, y: 2 * burnt, level: 0, where: {density: [0.2, 0.4]}}"
+    arguments = "--model", "tipping.py:patchy", *FIRE[2:], "experiment.replicates=20"
+    attempt(*arguments, STORED, thin, "experiment.name=patchy")
+    first, second = quorumlab.load("patchy").answer.splitlines()[1:3]
+    assert "(0.4 to 0.6)" in first
+    assert "runs without a value are left out" in first
+    assert second.startswith("2 * burnt is never clearly above 0")
+
+
+@pytest.mark.nightly
 def test_failed_runs_leave_the_wider_interval():
     arguments = "--model", "tipping.py:fragile", *FIRE[2:], "experiment.replicates=5"
     done = attempt(*arguments, SEARCHED, "experiment.name=fragile")
@@ -182,6 +278,7 @@ def test_failed_runs_leave_the_wider_interval():
         ([SEARCHED.replace("0.02", "0")], "thresholds.critical.half_width"),
         (["thresholds.a={x: density, y: burnt}"], "give either level"),
         (["thresholds.a={x: density, y: burnt, between: {wind: [0]}}"], "with two values"),
+        (["within=[row]", STORED.replace("density", "densty")], "no factor 'densty'"),
         ([SEARCHED, "experiment.seeds=[1,2]"], "not possible with experiment.seeds"),
     ],
 )
@@ -197,6 +294,60 @@ def test_unknown_result_is_an_error_of_the_command():
     done = attempt(*FIRE, STORED.replace("burnt", "burnd"))
     assert done.code == 2
     assert "thresholds.critical.y: no metric 'burnd'" in done.err
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("model", "fields", "words"),
+    [
+        ("fire", "x: density, y: 2 * burnd", "no metric 'burnd'"),
+        ("fire", "x: density, y: burnt +", "cannot read"),
+        ("Farm", "x: step, y: profti", "no series 'profti'"),
+        ("shop", "x: log.time, y: log.serve / 2", "no series 'log.serve'"),
+        ("shop", "x: logs.time, y: log.served", "series 'logs.time'"),
+    ],
+)
+def test_misspelt_result_ends_the_command_at_the_first_results(model, fields, words):
+    name = f"early{len(fields)}{model}"
+    points = {"fire": FIRE[2:], "Farm": (*FAST, "simulation.steps=3"), "shop": FAST}[model]
+    asked = f"thresholds.a={{{fields}, level: 0}}"
+    settings = "experiment.replicates=1000", f"experiment.name={name}"
+    done = attempt("--model", f"tipping.py:{model}", *points, asked, *settings)
+    assert done.code == 2
+    assert "thresholds.a" in done.err
+    assert words in done.err
+    with opened(Path("workspace")) as (_, ledger):
+        assert len(ledger.runs_of(name, begun_only=True)) < 1000
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("model", "fields", "words"),
+    [
+        ("fire", "x: density, y: 2 * zzz", "no metric 'zzz'"),
+        ("fire", "x: step, y: burnt", "needs a series"),
+        ("fire", "x: time, y: burnt", "no factor or series 'time'"),
+        ("rules", "x: rule, y: score", "x must be a numeric factor"),
+    ],
+)
+def test_threshold_that_the_runs_cannot_give_is_an_error(model, fields, words):
+    within = ["within=[rule]"] if model == "rules" else []
+    asked = f"thresholds.a={{{fields}, level: 0}}"
+    done = attempt(
+        "--model", f"tipping.py:{model}", *FIRE[2:], "experiment.replicates=2", asked, *within
+    )
+    assert done.code == 2
+    assert words in done.err
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("fields", ["x: step, y: zzz", "x: time, y: f1", "x: nodes, y: 2 * zzz"])
+def test_unknown_result_of_the_built_in_model_is_refused_before_the_runs(fields):
+    asked = f"thresholds.a={{{fields}, level: 0}}"
+    done = attempt("-m", "simulation.nodes=4,8", asked, "experiment.name=declared")
+    assert done.code == 2
+    assert "'zzz'" in done.err or "'time'" in done.err
+    assert not Path("workspace/experiments/declared").exists()
 
 
 @pytest.mark.nightly

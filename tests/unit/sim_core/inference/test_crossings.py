@@ -10,6 +10,7 @@ from quorumlab.sim_core.inference.thresholds.crossings import sides_of
 from quorumlab.sim_core.inference.thresholds.search import Goal, searched
 from quorumlab.sim_core.inference.thresholds.sides import p_values, sample_of
 from tests.support.thresholds.curves import CURVES, FLAT, KnownCurve, noisy
+from tests.support.thresholds.further_curves import ALL_CURVES
 from tests.support.thresholds.trials import rates_of, trial
 
 
@@ -21,9 +22,9 @@ def search_of(curve, place=0.4321, **options):
     return trial(curve, place, np.random.default_rng(1), **options)
 
 
-@pytest.mark.parametrize("name", CURVES)
+@pytest.mark.parametrize("name", ALL_CURVES)
 def test_interval_covers_the_threshold_in_a_few_trials(name):
-    assert rates_of(CURVES[name], n_trials=5).covers >= 4 / 5
+    assert rates_of(ALL_CURVES[name], n_trials=5).covers >= 4 / 5
 
 
 def test_flat_curve_at_the_level_has_no_threshold():
@@ -33,6 +34,34 @@ def test_flat_curve_at_the_level_has_no_threshold():
 def test_without_a_search_the_interval_is_the_gap_between_two_values():
     sides = sides_of(exact({0: -1, 1: -1, 2: 3, 3: 0, 4: -3}))
     assert sides.crossings == ((1.25, 1, 2, True), (3, 2, 4, False))
+
+
+@pytest.mark.parametrize(
+    ("means", "expected"),
+    [({0: -1, 1: 0, 2: 3}, 1), ({0: 9, 1: 0, 2: 0, 5: -1}, 1.5)],
+)
+def test_threshold_of_a_bent_curve_is_where_its_mean_is_at_the_level(means, expected):
+    assert sides_of(exact(means)).crossings[0].value == expected
+
+
+def test_means_that_are_out_of_order_are_pooled():
+    noise = np.linspace(-1, 1, 30)
+    means = {0: -2, 1: 0.01, 2: -0.01, 3: 9}
+    (found,) = sides_of({x: sample_of(mean + noise) for x, mean in means.items()}).crossings
+    assert found == pytest.approx((1.5, 0, 3, True))
+
+
+@pytest.mark.parametrize(("result", "level"), [(0, 0.01), (1, 0.99), (0, 0.5)])
+def test_runs_that_all_say_the_same_get_the_binomial_test(result, level):
+    sample = sample_of(np.full(30, result - level), level=level)
+    expected = stats.binomtest(30 * result, 30, level, "greater" if result else "less").pvalue
+    assert p_values([sample, sample]) == pytest.approx([expected] * 2)
+
+
+def test_search_confirms_its_ends_with_runs_that_would_show_a_rare_result():
+    search = search_of(KnownCurve(noisy(lambda d: d, 1e-4), replicates=5))
+    (found,) = search.sides.crossings
+    assert all(0.95 ** search.curve[x].n_runs <= 0.025 for x in (found.low, found.high))
 
 
 def test_yes_or_no_gets_the_binomial_test():
