@@ -296,7 +296,6 @@ def test_unknown_result_is_an_error_of_the_command():
     assert "thresholds.critical.y: no metric 'burnd'" in done.err
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("model", "fields", "words"),
     [
@@ -340,7 +339,6 @@ def test_threshold_that_the_runs_cannot_give_is_an_error(model, fields, words):
     assert words in done.err
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize("fields", ["x: step, y: zzz", "x: time, y: f1", "x: nodes, y: 2 * zzz"])
 def test_unknown_result_of_the_built_in_model_is_refused_before_the_runs(fields):
     asked = f"thresholds.a={{{fields}, level: 0}}"

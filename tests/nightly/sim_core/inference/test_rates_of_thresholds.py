@@ -8,15 +8,20 @@ import pytest
 from quorumlab.sim_core.inference.thresholds.search import Goal, searched
 from quorumlab.sim_core.inference.thresholds.sides import sample_of
 from tests.support.thresholds.curves import CURVES, FLAT
-from tests.support.thresholds.further_curves import ALL_CURVES
+from tests.support.thresholds.further_curves import FURTHER_CURVES
 from tests.support.thresholds.trials import rates_of
 
 pytestmark = pytest.mark.timeout(900)
 
 
-@pytest.mark.parametrize("name", ALL_CURVES)
+@pytest.mark.parametrize("name", CURVES)
 def test_interval_covers_the_threshold(name):
-    assert rates_of(ALL_CURVES[name], n_trials=1_000).covers >= 0.93
+    assert rates_of(CURVES[name], n_trials=1_000).covers >= 0.93
+
+
+def test_interval_covers_the_threshold_of_the_further_curves():
+    rates = {name: rates_of(each, n_trials=1_000).covers for name, each in FURTHER_CURVES.items()}
+    assert min(rates.values()) >= 0.93, rates
 
 
 @pytest.mark.parametrize("name", ["yes or no", "straight", "skewed", "a kink at the level"])
