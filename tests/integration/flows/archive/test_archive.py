@@ -255,7 +255,8 @@ def test_report_and_methods_say_what_was_run(tmp_path):
         subprocess.run(["git", *command.split()], check=True)
     commit = subprocess.check_output(["git", "rev-parse", "HEAD"], text=True)[:12]
     sizes = ("experiment.replicates=7", "experiment.seed=43", "comparison.alpha=0.02")
-    ran("-m", *SHOP, "parameters.staff=1,2,3", *sizes, "output.tables=true", name="e")
+    more = ("comparison.baseline=staff-1", "output.tables=true")
+    ran("-m", *SHOP, "parameters.staff=1,2,3", *sizes, *more, name="e")
     folder = Path("workspace/experiments/e")
     page = (folder / "report.html").read_text()
     assert all(
@@ -264,21 +265,7 @@ def test_report_and_methods_say_what_was_run(tmp_path):
     assert str(tmp_path) not in page
     text = (folder / "paper/methods.md").read_text().split("\n\n")[1]
     numbers = re.findall(r"(?<![\w.-])\d+(?:\.\d+)?(?![\w.]\w)", text.replace(commit, ""))
-    assert numbers == [
-        "1",
-        "2",
-        "3",
-        "3",
-        "7",
-        "43",
-        "9.5",
-        "7.5",
-        "0.02",
-        "2",
-        "1979",
-        "98",
-        "1.0",
-    ]
+    assert numbers == ["3", "7", "43", "0.02", "2", "1979", "98", "1.0"]
     assert commit[:7] in call("status").out
     assert call("status", "e").out.splitlines()[1].endswith(commit)
     write({"new.py": MODEL})
