@@ -37,11 +37,13 @@ CORE = {
     """,
     "sim_core": """
         answers answers.comparisons answers.pictures answers.sweeps figures figures.charts
-        figures.plotting figures.tables inference inference.descriptive inference.significance inference.sweeps
-        inference.uncertainty ledger ledger.checks ledger.database ledger.database.migrations
+        figures.plotting figures.tables inference inference.descriptive inference.significance
+        inference.sweeps inference.thresholds inference.uncertainty
+        ledger ledger.checks ledger.database ledger.database.migrations
         ledger.earlier ledger.stored_runs ledger.upkeep methods methods.sweep model_interface
         model_process model_process.kinds model_process.reading model_process.startup
         model_process.system results results.means results.outcomes results.records results.series
+        results.tables results.views
         runs runs.files runs.planning runs.points runs.records runs.steps runs.worker settings
         settings.metrics system system.folders system.machine text user_models user_models.binding
         user_models.binding.trials user_models.edits user_models.parameters user_models.process
@@ -55,7 +57,7 @@ OF_THE_NETWORK = {
     for name in ("", ".engine", ".engine.arrays", ".engine.entries", ".engine.plugins")
 }
 """Every ledger has tables for the network's entries, and Hydra lists the network's plug-ins."""
-MAX_MODULES = 680
+MAX_MODULES = 700
 
 
 @pytest.fixture(scope="module")

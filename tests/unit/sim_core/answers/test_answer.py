@@ -117,7 +117,7 @@ def test_every_output_has_the_same_sentences(seed, tmp_path):
     report, terminal = compare(runs, labels, question), io.StringIO()
     found = findings_of_points(labels, runs, report)
     show_findings(found, Console(file=terminal, width=2_000), title="t")
-    write_report(ReportData("t", [], labels, runs, found), {}, tmp_path / "page")
+    write_report(ReportData("t", [], labels, runs, found), [], tmp_path / "page")
     outputs = [terminal.getvalue(), (tmp_path / "page").read_text(), findings_in_markdown(found)]
     for output in map(html.unescape, outputs):
         assert all(text in output.replace("\\", "") for text in answer_of(report).texts)

@@ -42,7 +42,7 @@ def test_tables_show_titles_as_text(tmp_path):
     effects = tables["Effects of the factors"]
     assert effects.columns[1].cells[:2] == ["Load, $5 {}", "rule"]
     assert "Ranking by Wait τ <b>" in tables
-    page = report_page(subject, {})
+    page = report_page(subject, [])
     assert '<th scope="col">Wait τ &lt;b&gt;</th>' in page
     assert '<th scope="col">Load, $5 {}</th>' in page  # among the settings of each point
     write_paper(subject, "", tmp_path)

@@ -10,7 +10,7 @@ from quorumlab.sim_core.results.records.run_warnings import (
 from quorumlab.sim_core.text.doubts import Doubt
 from tests.support.statistics.run_records import record
 
-DROPPED = "Not kept, because they are not numbers or too many: {}."
+DROPPED = "Not kept, because they are not numbers, short strings, tables or arrays: {}."
 SERIES = (
     "The name of a series stands for its last value: {0}. For all its values, ask for max({0})."
 )
