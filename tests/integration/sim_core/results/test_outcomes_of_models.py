@@ -105,7 +105,7 @@ def test_runs_have_metrics_and_outcomes_and_comparisons_have_the_outcomes(plant)
         assert {name for name in names if "(" in name} == {"mean(stock[50:])", "std(stock[50:])"}
     for table in (results.effects, results.compare()):
         assert {"stock", "mean(stock[50:])"} & {*table.metric} == {"mean(stock[50:])"}
-    for name, title in (("over_stock", "stock"), ("over_cpu_seconds", "cpu seconds")):
+    for name, title in (("stock", "stock"), ("cpu_seconds", "cpu seconds")):
         assert results.plot(name).title["text"] == title
 
 

@@ -121,7 +121,7 @@ def test_a_point_is_a_run_with_means_curves_and_its_replicates(folder: Path) -> 
 @pytest.fixture
 def _no_pictures(monkeypatch):
     """`publish` always draws them, which takes seconds. test_every_model.py looks for them."""
-    monkeypatch.setattr("quorumlab.tasks.stages.write_results._charts", lambda *_: ())
+    monkeypatch.setattr("quorumlab.tasks.stages.write_results._write_figures", lambda *_: ([], []))
 
 
 @pytest.mark.nightly
