@@ -58,7 +58,7 @@ def expect_no_other_writer(checkout: Checkout, opened: Opened, began_ns: int) ->
     names = []
     for path in _shared(checkout, opened.written.keys() - opened.appended.keys()):
         name = relative_name(path, checkout.start)
-        overlaps = any(_is_since(m, began_ns) or _is_open(m, path) for m in _marks_of_others(path))
+        overlaps = any(_overlaps(each, path, began_ns) for each in _marks_of_others(path))
         if overlaps and not _may_be_shared(checkout, path, name):
             names.append(name)
     if names:
@@ -120,6 +120,11 @@ def _remove_own_mark(file: Path) -> None:
         folder.rmdir()
 
 
+def _overlaps(writers_mark: Path, file: Path, began_ns: int) -> bool:
+    """Look at the time last, so that a run which ends between the two looks shows in the second."""
+    return _is_open(writers_mark, file) or _is_since(writers_mark, began_ns)
+
+
 def _is_since(file: Path, time_ns: int) -> bool:
     try:
         return file.stat().st_mtime_ns >= time_ns
@@ -156,7 +161,7 @@ def _is_written_by_a_run(path: Path) -> bool:
     if not times:
         return False
     latest = max(times, key=times.__getitem__)
-    return any(_is_since(each, times[latest]) or _writer_of(each) for each in _marks(latest))
+    return any(_writer_of(each) or _is_since(each, times[latest]) for each in _marks(latest))
 
 
 def _may_be_shared(checkout: Checkout, path: Path, name: str) -> bool:

@@ -9,7 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab.sim_core.model_process.startup._quorumlab_writers import mark
 from quorumlab.sim_core.system.folders.user_folders import private_folder
+from quorumlab.sim_core.user_models.process import shared_writing
 from quorumlab.sim_core.versions.mentions import find_mentions
 from tests.support.commands.projects import command, results, run, write
 
@@ -155,6 +157,21 @@ def test_shared_file_fails_the_runs_only_if_runs_overlap():
     records = run(*shared, "executor=processes", "executor.num_cpus=2").results.records
     assert ["at the same time" in record.error for record in records] == [True, True]
     assert results(*shared) == ([1, 1], 0)
+
+
+def test_other_run_that_ends_during_the_check_is_seen(tmp_path, monkeypatch):
+    writer, file = str(tmp_path / "marks" / "other"), tmp_path / "r"
+    mark(writer, str(file), is_unseen=True)
+    (its_mark,) = (tmp_path / "marks").glob("*/other")
+    began_ns = its_mark.stat().st_mtime_ns + 1
+    is_open = shared_writing._is_open
+
+    def after_its_end(*arguments):
+        mark(writer, str(file), has_ended=True)
+        return is_open(*arguments)
+
+    monkeypatch.setattr(shared_writing, "_is_open", after_its_end)
+    assert shared_writing._overlaps(its_mark, file, began_ns)
 
 
 def test_script_keeps_its_own_modules_and_startup_code(monkeypatch, tmp_path):
