@@ -110,6 +110,7 @@ def test_influenza_study_needs_no_code():
         ),
         "uncertainty.factors={parameters.beta: {distribution: lognormal, mean: 1.7, sd: 0.2}}",
         "comparison.metrics=[cases:lower,cost:lower,max(in_bed)>200,in_bed[5]]",
+        "comparison.tradeoff={cost: cost, effect: 'cases:lower'}",
         *(
             "comparison.percentiles=[50]",
             "output.time.unit=day",
