@@ -61,10 +61,16 @@ def draw_boundary(axes: Axes, table: FigureTable, rows: pd.DataFrame, x: Values,
     for marks in branches.values():
         cells = [mark.cell for mark in marks]
         if marks[0].is_along_rows:
-            along, places, other, others = arrangement.color, y, across, x
+            along = arrangement.color
+            places = y
+            other = across
+            others = x
             codes = arrangement.layout.codes[cells, arrangement.x]
         else:
-            along, places, other, others = across, x, arrangement.color, y
+            along = across
+            places = x
+            other = arrangement.color
+            others = y
             codes = arrangement.color_codes[cells]
         numbers = np.full((len(others), 3), np.nan)  # a line without a threshold leaves a gap
         numbers[codes] = [_placed(mark, along, places) for mark in marks]
