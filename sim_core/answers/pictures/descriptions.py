@@ -44,6 +44,7 @@ MAX_NAMED_POINTS = 24
 """More points are drawn over their factors, because their names would not fit below an axis."""
 OUTCOMES = "outcomes"
 OVER_TIME = "over_time"
+POSITION = "position in the series"
 type Fields = dict[str, Any]
 
 
@@ -188,16 +189,21 @@ def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Itera
     )
     names = [name for name in dict.fromkeys(behind) if name is not None]
     x = STEP
+    titles = _titles_of_interventions(source)
     if names and all(run.horizon == 1 for run in source.finished):  # a log may have its own clock
         clocks = [name for name in series if is_named_like_a_time(name, source.time.unit)]
         names = [name for name in names if name not in clocks]
         table = next(iter(names), "").rpartition(".")[0]
         names = [name for name in names if name.rpartition(".")[0] == table]
         x = next((name for name in clocks if name.rpartition(".")[0] == table), STEP)
+        if (
+            x not in clocks and source.time.unit == STEP
+        ):  # its items may as well be places or agents
+            titles |= {STEP: POSITION}
     names = names[:MAX_SERIES]
     if not names:
         return
-    start = {"x": x, "titles": _titles_of_interventions(source)}
+    start = {"x": x, "titles": titles}
     candidates = (
         _with_y(start | fields, names) for fields in _curves(source, layout, outcomes, len(names))
     )

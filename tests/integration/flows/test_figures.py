@@ -80,7 +80,7 @@ def test_default_figures_are_descriptions_that_can_be_pasted_into_the_study():
     assert unescape(block).splitlines() == [
         "figures:",
         "  outcomes: {x: beta, y: peak, color: size}",
-        "  over_time: {x: step, y: ill, color: beta, facet: size}",
+        "  over_time: {x: step, y: ill, color: beta, facet: size, titles: {step: position in the series}}",
     ]
     assert quorumlab.load("main").figure("outcomes", titles={"y": "Y"}).axes[0].get_ylabel() == "Y"
     before = (folder / "plots/over_time.csv").read_text()

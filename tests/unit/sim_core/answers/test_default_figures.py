@@ -71,6 +71,12 @@ def steps_of(runs):
     return [pd.concat(frames, ignore_index=True)]
 
 
+def test_returned_list_is_not_said_to_go_by_steps():
+    runs = runs_of(linear, grid(a=[1, 2]), 2)
+    found = described([replace(run, steps=1, horizon=1) for run in runs], steps_of)
+    assert found["over_time"]["titles"] == {"step": "position in the series"}
+
+
 def test_time_course_of_a_large_grid_follows_the_line_with_the_largest_change():
     runs = runs_of(lambda k, a, b: 100 * a + a * (b == 3) + k, grid(a=range(19), b=range(5)), 2)
     found = described([replace(run, steps=5, horizon=5) for run in runs], steps_of)
