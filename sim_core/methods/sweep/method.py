@@ -22,9 +22,11 @@ from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.runs.records.stored import fingerprints
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.settings.metrics.meanings import directed
+from quorumlab.sim_core.text.messages import listed
 
 MAX_COMPARISONS = 2_000
 """Most comparisons made at the end of an experiment. This many take a few seconds."""
@@ -143,7 +145,7 @@ class SweepMethod(Method):
     def _description(self, results: ExperimentResults) -> Answer:
         metrics = self._first_metrics(results)
         if not metrics:
-            return Answer("Results", (Statement("the runs report no single numbers"),), ())
+            return Answer("Results", (Statement(_without_numbers(results)),), ())
         if len(results.labels) > 1:
             from quorumlab.sim_core.methods.sweep.ranges import ranges_of
 
@@ -171,3 +173,14 @@ class SweepMethod(Method):
             return
         if report or (len(so_far.labels) > 1 and not self._is_sampled):
             yield NextStep("next:", ("compare", so_far.name))
+
+
+def _without_numbers(results: ExperimentResults) -> str:
+    """Say that the runs have no number, and what they have stored instead."""
+    data = sorted({name for run in results.records for name in fingerprints(run.details)})
+    if not data:
+        return "the runs report no single numbers"
+    return (
+        f"the runs report no single numbers, only {listed(data)}. Read that with Results.table or "
+        "Results.arrays. For an answer, compute numbers with collect.reporters=FILE.py"
+    )

@@ -375,13 +375,15 @@ class PythonModel:
             categories = [] if has_reported else list(report.categories)
             metrics = reporters.added_to(metrics, report, categories, is_call=is_call)
             reporters.keep_tables(report)
+        end |= keep_data(report, metrics, request)
+        # The arrays that an object happens to hold are not what the user has asked for.
+        has_data = bool(end.get("data_bytes")) and end.get("source") not in ("held", "any")
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})
-        elif not (metrics or report.counters.at_end):  # an empty counter has only zeros
+        elif not (metrics or report.counters.at_end or has_data):  # an empty counter has only zeros
             if reporters:
                 raise reporters.without_number(report)
             raise self._no_number(started, adapter)
-        end |= keep_data(report, metrics, request)
         yield {**report.done(metrics), **end, **self.seeds.at_end()}
 
     def _start(

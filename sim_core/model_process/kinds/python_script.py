@@ -127,9 +127,9 @@ class PythonScript:
             reporters.call(module)
             metrics = reporters.added_to(metrics, report, list(report.categories), is_call=True)
             reporters.keep_tables(report)
-            if not (metrics or report.counters.at_end):
-                raise reporters.without_number(report)
-        elif not metrics and file is None:
+        end |= keep_data(report, metrics, request)
+        has_data = bool(end.get("data_bytes"))
+        if not (reporters or metrics or has_data) and file is None:
             computed = _computed_numbers(module, request["constants"])
             advice = _about_dictionaries(module)
             if computed:
@@ -138,14 +138,15 @@ class PythonScript:
                 report.warn(FROM_VARIABLES | {"advice": advice or FROM_VARIABLES["advice"]})
             elif advice:
                 raise Unusable(f"{self.target} reported no number. {advice}")
-        if not (metrics or report.counters.at_end):  # an empty counter has only zeros
+        if not (metrics or report.counters.at_end or has_data):  # an empty counter has only zeros
+            if reporters:
+                raise reporters.without_number(report)
             _expect_no_arrays(self.target, module)
             raise Unusable(
                 f"{self.target} reported no number. Print lines such as 'wait: 2.5', or name its "
                 "results: collect.attributes=[VARIABLE,...] or collect.file=results.csv. To call one of "
                 "its functions or classes, use --model FILE.py:NAME"
             )
-        end |= keep_data(report, metrics, request)
         if request["task"] == "short_run":
             yield end | {"done": True, "found": dict.fromkeys(metrics)}
             return

@@ -1,13 +1,15 @@
-"""Give all runs the metrics of a dictionary that is small in some runs, and large in others.
+"""Give all runs both forms of a dictionary that is small in some runs, and large in others.
 
 A small dictionary gives metrics such as `cases.flu`, and a large one is stored as a table of `key` and
 `value` (`model_process/reading/kept_data.py`). A mean of the metric would thus cover only the runs with few
-entries. So a run with the table gets each metric that any other run has.
+entries, and the table only those with many. So a run with the table gets each metric that any other run
+has. In the other runs, `RunTables` makes the rows from the metrics that are noted here.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -16,7 +18,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.records.state_counts import COUNTERS
-from quorumlab.sim_core.runs.records.stored import descriptions
+from quorumlab.sim_core.runs.records.stored import SMALL, descriptions
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt
 
 
@@ -31,9 +34,19 @@ def with_large_dictionaries(workspace: Path, records: list[RunRecord]) -> list[R
     return records
 
 
+def may_need_large_runs(name: str, known: Collection[str]) -> bool:
+    """Return whether a name asks for the table of a dictionary that has been small in all runs so far.
+
+    >>> may_need_large_runs("sum(cases.value)", ["cases.flu"]), may_need_large_runs("sum(cases.value)", ["deaths"])
+    (True, False)
+    """
+    tables = re.findall(r"([\w.]+)\.(?:key|value)\b", name)
+    return any(metric.startswith(f"{table}.") for table in tables for metric in known)
+
+
 def _small_forms(records: Sequence[RunRecord]) -> Iterator[tuple[str, set[str]]]:
     """Yield each table's name with the metrics under that name, of the runs that lack the table."""
-    finished = [run for run in records if run.metrics]
+    finished = [run for run in records if run.state == State.FINISHED]
     tables = [tuple(descriptions(run.details)) for run in finished]
     for table in sorted(set[str]().union(*tables)):
         lacking = [run for run, own in zip(finished, tables, strict=True) if table not in own]
@@ -45,6 +58,7 @@ def _small_forms(records: Sequence[RunRecord]) -> Iterator[tuple[str, set[str]]]
 def _with_entries(
     workspace: Path, records: list[RunRecord], table: str, names: set[str]
 ) -> list[RunRecord]:
+    from quorumlab.sim_core.results.tables.entries import has_plain_entries
     from quorumlab.sim_core.results.tables.run_tables import RunTables  # imports pandas
 
     tables = RunTables(workspace, records, table)
@@ -66,6 +80,11 @@ def _with_entries(
         note = {COUNTERS: counters | {table: counter}} if is_counter else {}
         metrics = columns.add({**run.metrics, **entries})
         updated[run.number] = replace(run, metrics=metrics, details=run.details | note)
+    for run in tables.lacking if has_plain_entries(tables.schema) else ():
+        own = [name for name in run.metrics if name in names]
+        if own or table in run.details.get(COUNTERS, ()):
+            small = run.details.get(SMALL, {}) | {table: own}
+            updated[run.number] = replace(run, details=run.details | {SMALL: small})
     return [updated.get(run.number, run) for run in records]
 
 

@@ -16,12 +16,14 @@ import pyarrow.parquet as pq
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.results.tables.entries import entries_of
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
 from quorumlab.sim_core.runs.records.stored import (
     EMPTY,
     FINAL_AGENTS,
+    SMALL,
     Description,
     arrays_of,
     descriptions,
@@ -40,6 +42,8 @@ class Part(NamedTuple):
     run: RunRecord
     file: StoredFile
     stored: Description
+    is_from_metrics: bool = False
+    """Whether the run has a small dictionary in place of the file, see `dictionaries.py`."""
 
 
 def table_names(records: Iterable[RunRecord]) -> list[str]:
@@ -72,7 +76,12 @@ class RunTables:
         files = RunFiles(workspace)
         for run in (record for record in whole_runs(records) if record.state == State.FINISHED):
             run_tables = descriptions(run.details)
-            if name in run_tables:
+            if name in run.details.get(SMALL, ()):
+                folder = files.of(run.run_id, run.horizon, run.stored.attempt)
+                file = StoredFile(folder, table_file(name, [*run_tables, name]))
+                entries = Description(len(run.details[SMALL][name]), "", "", None)
+                self.parts.append(Part(run, file, entries, is_from_metrics=True))
+            elif name in run_tables:
                 final = name.removesuffix("agents") + FINAL_AGENTS
                 key = final if at_end and final in run_tables else name
                 folder = files.of(run.run_id, run.horizon, run.stored.attempt)
@@ -103,15 +112,23 @@ class RunTables:
     def _schemas(self) -> dict[str, pa.Schema]:
         schemas = {}
         for part in self.parts:
-            if part.stored.schema not in schemas:
+            if part.stored.schema not in schemas and not part.is_from_metrics:
                 with self.reading(part):
                     schemas[part.stored.schema] = pq.read_schema(part.file.source())
         return schemas
 
     @cached_property
+    def _from_metrics(self) -> dict[int, pa.Table]:
+        """The tables of the runs with a small dictionary, by the run's number."""
+        like = common_schema(self._schemas.values())
+        runs = (part.run for part in self.parts if part.is_from_metrics)
+        return {run.number: entries_of(run, self.name, like) for run in runs}
+
+    @cached_property
     def schema(self) -> pa.Schema:
         """The columns of all runs."""
-        return common_schema(self._schemas.values())
+        made = {table.schema: None for table in self._from_metrics.values()}
+        return common_schema([*self._schemas.values(), *made])
 
     def is_common(self, part: Part) -> bool:
         """Return whether a run's file has the common schema of all runs."""
@@ -133,6 +150,9 @@ class RunTables:
     ) -> pa.Table:
         """Return some columns and steps of a run's table, converted to the common types."""
         names = self.schema.names if columns is None else list(dict.fromkeys(columns))
+        schema = pa.schema(map(self.schema.field, names))
+        if part.is_from_metrics:
+            return conformed(self._from_metrics[part.run.number], schema)
         stored_names = self._schemas[part.stored.schema].names
         with self.reading(part), pq.ParquetFile(part.file.source(), pre_buffer=False) as file:
             wanted = [name for name in stored_names if name in names]
@@ -141,7 +161,7 @@ class RunTables:
             else:
                 kept = [part.stored.last_step if step == LAST else step for step in steps]
                 table = _at_steps(file, wanted, np.array(kept, dtype=float))
-        return conformed(table, pa.schema(map(self.schema.field, names)))
+        return conformed(table, schema)
 
     @cached_property
     def _frame(self) -> Frame:

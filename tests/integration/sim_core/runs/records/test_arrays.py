@@ -23,6 +23,12 @@ def tally(seed=0):
     plain = {i: seed + i / 2 for i in range(seed)}
     return {"n": seed, "plain": plain, "counts": Counter(range(seed, 2 * seed))}
 
+def degrees(seed=0):
+    return {"of": {i: i % 7 for i in range(seed)}, "edges": {(i, i + 1): i / 2 for i in range(seed)}}
+
+def field(n=3, seed=0):
+    return np.full((n, n), n)
+
 def vast(seed=0):
     return {"x": seed, "history": np.broadcast_to(0.0, (10_000, 10_000)), "last": np.eye(2)}
 
@@ -86,6 +92,31 @@ def test_dictionary_gives_its_metrics_also_in_the_runs_where_it_is_large():
     runs = quorumlab.load("tally").to_frame()
     assert runs["plain.3"].tolist() == [151.5, 201.5, 202.5, 251.5]
     assert runs["counts.210"].tolist() == [1, 1, 1, 0]
+
+
+def test_table_of_a_dictionary_has_the_runs_where_it_is_small():
+    sizes = [150, 200, 201, 250]
+    seeds = (f"experiment.seeds={sizes}", "experiment.replicates=4", "check_seed=false")
+    ran("--model", "m.py:degrees", *seeds, "outcomes.total=sum(of.value)", name="degrees")
+    results = quorumlab.load("degrees")
+    assert results.to_frame()["total"].tolist() == [sum(i % 7 for i in range(n)) for n in sizes]
+    for n, rows in results.table("of").groupby("model_seed"):
+        assert dict(zip(rows["key"], rows["value"], strict=True)) == {i: i % 7 for i in range(n)}
+    edges = results.table("edges")
+    assert edges.groupby("model_seed").size().tolist() == sizes
+    assert [(*key, value) for key, value in edges[["key", "value"]].to_numpy()[2:4]] == [
+        (2, 3, 1),
+        (3, 4, 1.5),
+    ]
+
+
+def test_run_may_return_only_an_array():
+    done = ran(
+        "-m", "--model", "m.py:field", "parameters.n=2,3", "output.tables=true", name="field"
+    )
+    assert "no single numbers, only result" in done.said
+    found = quorumlab.load("field").arrays("result")
+    assert [run.array.sum() for run in found.itertuples()] == [8, 8, 27, 27]
 
 
 @pytest.mark.nightly
