@@ -175,8 +175,7 @@ def _side(boundary: Boundary, line: Line) -> str:
         return f"cannot be told from {_target(boundary)}{why}"
     if len(sure) == len(line.search.curve):
         return f"stays {side} {_target(boundary)}"
-    means = [sample.mean for sample in line.search.curve.values()]
-    if any(mean > 0 if sides.below else mean < 0 for mean in means):
+    if sides.doubtful:
         return f"may pass {_target(boundary)}, but the runs are too few to show it clearly {other}"
     return f"is never clearly {other} {_target(boundary)}"
 
@@ -206,6 +205,7 @@ def _cautions(boundary: Boundary) -> Iterator[str]:
         for line in lines
         if any(0 < each.n_values < each.n_runs for each in line.search.curve.values())
     ]
+    doubtful = [line for line in lines if line.crossings and line.search.sides.doubtful]
     at_limit = [line for line in lines if line.search.is_at_limit]
     stuck = [
         line
@@ -217,6 +217,7 @@ def _cautions(boundary: Boundary) -> Iterator[str]:
     for concerned, words in (
         (failed, "points with a failed run are left out"),
         (lacking, "runs without a value are left out"),
+        (doubtful, "it may cross again, but the runs are too few to show that"),
         (at_limit, f"the search has stopped at {key}.max_runs={boundary.asked.max_runs}"),
         (stuck, f"no further value of {boundary.x_name} can narrow the interval to half_width"),
     ):

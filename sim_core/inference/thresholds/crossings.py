@@ -16,6 +16,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from quorumlab.sim_core.inference.thresholds.sides import Sample, p_values
 from quorumlab.sim_core.results.events import Values
@@ -47,6 +48,11 @@ class Sides(NamedTuple):
     below: tuple[float, ...]
     """The values of `x` at which the mean is surely below the level."""
     above: tuple[float, ...]
+    doubtful: tuple[float, ...]
+    """The values at which the mean has passed the level, but not surely, and apart from any threshold.
+
+    Each may hide a further crossing.
+    """
 
 
 def sides_of(curve: Curve) -> Sides:
@@ -69,12 +75,24 @@ def sides_of(curve: Curve) -> Sides:
             low, high = xs[inside][[0, -1]].tolist()
             crossings.append(Crossing(value, low, high, bool(signs[last] > 0)))
     below, above = (tuple(xs[sure[signs[sure] == sign]].tolist()) for sign in (-1, 1))
-    return Sides(tuple(crossings), below, above)
+    return Sides(tuple(crossings), below, above, tuple(xs[_is_doubtful(signs, sure)].tolist()))
 
 
 def is_wide(low: float, high: float) -> bool:
     """Return whether a bracket spans so many magnitudes that only their ratios matter."""
     return 0 < WIDE_RATIO * low < high
+
+
+def _is_doubtful(signs: Values, sure: NDArray[np.intp]) -> NDArray[np.bool_]:
+    """Return for each mean whether the nearest sure values on both sides have the opposite sign.
+
+    >>> _is_doubtful(np.array([-1, 1, -1, 1, -1]), np.array([0, 3])).tolist()
+    [False, False, False, False, True]
+    """
+    if not len(sure):
+        return np.zeros(len(signs), dtype=bool)
+    places = np.arange(len(signs))
+    return np.asarray(np.interp(places, sure, signs[sure]) * signs == -1)
 
 
 def _bracket(sides: Values) -> tuple[int, int]:

@@ -6,6 +6,9 @@
    until their sides are clear. They become the ends of a bracket of at most half the width.
 3. Confirm the ends of a narrow bracket with enough runs to show a rare result.
 
+Meanwhile, a value elsewhere whose mean has passed the level gets more replicates, since the curve may
+cross a second time.
+
 All values are multiples of the half-width, or have two digits while the bracket spans magnitudes.
 So labels stay readable, later rounds meet the same values again, and so do later studies.
 
@@ -42,7 +45,7 @@ With shared seeds, a rare loss that the first replicates lack is missing at ever
 then looks precise, and crosses in the wrong place.
 """
 MOST_RUNS_UNGUIDED = 320
-"""The replicates up to which the user's values grow while no crossing is known."""
+"""The replicates up to which a value grows that may show a crossing which is not known yet."""
 SHARE_OF_ENDS = 0.25
 """The ends of a bracket keep this share of the replicates inside it, which exposes a false end."""
 SLACK = 1 + 1e-9
@@ -115,14 +118,12 @@ def is_narrow(crossing: Crossing, half_width: float) -> bool:
 
 
 def _next_counts(curve: Curve, sides: Sides, goal: Goal) -> Counts:
-    wanted: dict[float, int] = {}
-    if not sides.crossings:
-        unknown = curve.keys() - {*sides.below, *sides.above}
-        wanted = {
-            x: min(MOST_RUNS_UNGUIDED, max(FEWEST_RUNS, 2 * curve[x].n_runs))
-            for x in sorted(unknown)
-            if not curve[x].is_final and curve[x].n_runs < MOST_RUNS_UNGUIDED
-        }
+    unknown = curve.keys() - {*sides.below, *sides.above}
+    wanted = {
+        x: min(MOST_RUNS_UNGUIDED, max(FEWEST_RUNS, 2 * curve[x].n_runs))
+        for x in (sides.doubtful if sides.crossings else sorted(unknown))
+        if not curve[x].is_final and curve[x].n_runs < MOST_RUNS_UNGUIDED
+    }
     for crossing in sides.crossings:
         is_done = is_narrow(crossing, goal.half_width)
         narrowing = {} if is_done else _narrowing(curve, crossing, goal)

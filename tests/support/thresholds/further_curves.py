@@ -6,6 +6,7 @@ import numpy as np
 from scipy import optimize, special, stats
 
 from tests.support.thresholds.curves import CURVES, KnownCurve
+from tests.support.thresholds.textbook_curves import TEXTBOOK_CURVES
 
 
 def another(uniform: np.ndarray, salt: float) -> np.ndarray:
@@ -111,4 +112,4 @@ FURTHER_CURVES = {
         replicates=10,
     ),
 }
-ALL_CURVES = CURVES | FURTHER_CURVES
+ALL_CURVES = CURVES | FURTHER_CURVES | TEXTBOOK_CURVES

@@ -1,4 +1,4 @@
-"""Thresholds of textbook models, written without knowledge of the rule, after it was fixed."""
+"""Thresholds of textbook models, written without knowledge of the rule."""
 
 import math
 from functools import lru_cache

@@ -9,6 +9,7 @@ from quorumlab.sim_core.inference.thresholds.search import Goal, searched
 from quorumlab.sim_core.inference.thresholds.sides import sample_of
 from tests.support.thresholds.curves import CURVES, FLAT
 from tests.support.thresholds.further_curves import FURTHER_CURVES
+from tests.support.thresholds.textbook_curves import TEXTBOOK_CURVES
 from tests.support.thresholds.trials import rates_of
 
 pytestmark = pytest.mark.timeout(900)
@@ -19,8 +20,9 @@ def test_interval_covers_the_threshold(name):
     assert rates_of(CURVES[name], n_trials=1_000).covers >= 0.93
 
 
-def test_interval_covers_the_threshold_of_the_further_curves():
-    rates = {name: rates_of(each, n_trials=1_000).covers for name, each in FURTHER_CURVES.items()}
+@pytest.mark.parametrize("curves", [FURTHER_CURVES, TEXTBOOK_CURVES], ids=["further", "textbook"])
+def test_interval_covers_the_threshold_of_independent_curves(curves):
+    rates = {name: rates_of(each, n_trials=1_000).covers for name, each in curves.items()}
     assert min(rates.values()) >= 0.93, rates
 
 

@@ -80,7 +80,7 @@ def test_small_runs_are_not_clearly_below_if_a_neighbour_has_large_ones():
 
 
 def test_one_run_with_noise_shows_no_side():
-    assert sides_of({x: sample_of(np.array([x - 0.5])) for x in (0, 1)}) == ((), (), ())
+    assert sides_of({x: sample_of(np.array([x - 0.5])) for x in (0, 1)}) == ((), (), (), ())
 
 
 def test_infinite_mean_has_a_side_and_missing_values_have_none():
@@ -108,6 +108,17 @@ def test_stretch_at_the_level_is_the_interval():
 
     (found,) = search_of(KnownCurve(noisy(mean, 0), replicates=1, is_exact=True)).sides.crossings
     assert (found.low, found.high) == pytest.approx((0.3321, 0.5321), abs=0.01)
+
+
+@pytest.mark.parametrize(
+    ("means", "doubtful"),
+    [([-9, 9, -0.1], (2,)), ([-9, 9, 0.1], ()), ([-9, 9, -0.1, 9], (2,)), ([-9, 0.1, -0.1, 9], ())],
+)
+def test_search_follows_a_mean_that_may_show_a_further_crossing(means, doubtful):
+    curve = {x: sample_of(mean + np.linspace(-1, 1, 100)) for x, mean in enumerate(means)}
+    search = searched(curve, lambda _: None, Goal(half_width=5, max_runs=1_000))
+    assert search.sides.doubtful == doubtful
+    assert search.wanted == dict.fromkeys(doubtful, 200)
 
 
 def test_search_keeps_to_its_maximum():
