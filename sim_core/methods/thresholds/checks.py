@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
@@ -19,6 +20,7 @@ from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
 from quorumlab.sim_core.results.records.record import (
     PointOrigin,
     RunRecord,
+    meanings_of,
     metric_names,
     settings_by_label,
 )
@@ -70,10 +72,10 @@ def expect_no_misspelt_result(
 ) -> None:
     """Check the names in each threshold against the first results, before more runs start.
 
-    A name that resembles no known one is accepted, since a later run may be the first to report it.
+    The trial of a model cannot do that: it has no results of a function, and only the first steps of a class.
 
     Raises:
-        ConfigurationError: a name looks like a misspelling, or a formula cannot be read.
+        ConfigurationError: the runs lack a result, or a formula cannot be read.
     """
     finished = [run for run in records if run.state == State.FINISHED]
     settings = settings_by_label(records)
@@ -82,16 +84,35 @@ def expect_no_misspelt_result(
         known = names_of_series(finished, ledger) if is_time else metric_names(finished)
         with about(name):
             operands = formula_of(asked.y, known).operands
-            suspicious = [
-                each
-                for each in (*operands, *([asked.x] if is_time else []))
-                if each != STEP and not is_numeric_setting(records, each)
-                if "(" in each or similar_names(each, known, likeness=0.8)
-            ]
-            if is_time:
-                expect_known("series", suspicious, known)
-            else:
-                expect_named(ledger, with_expressions(ledger, finished, suspicious), suspicious)
+            for each in (*([asked.x] if is_time else []), *operands):
+                if each != STEP and each not in known and not is_numeric_setting(records, each):
+                    what = "factor or series" if each == asked.x else "series"
+                    _expect_result(each, known, finished, ledger, what if is_time else None)
+
+
+def _expect_result(
+    name: str, known: Sequence[str], runs: Sequence[RunRecord], ledger: Ledger, series: str | None
+) -> None:
+    """Check a name against the first runs, unless a later run may be the first to report it.
+
+    That is so for a declared name, and for one with a dot, such as a state that no agent has had yet.
+    `series` is the word for the name if it must be a series.
+    """
+    metric = re.split(r"[<>=!\[]", name)[0].strip()
+    is_doubtful = "(" in name or bool(similar_names(name, known, likeness=0.8))
+    meanings = meanings_of(runs)
+    if not is_doubtful and ("." in metric or metric in (*meanings.declared, *meanings.defined)):
+        return
+    try:
+        if series is not None:
+            expect_known(series, [name], known)
+        else:
+            expect_named(ledger, with_expressions(ledger, runs, [name]), [name])
+    except UserError as error:
+        if is_doubtful or metric in known:
+            raise
+        advice = f"If only some runs report it, declare it: metrics.{metric}=neither"
+        raise UserError(error, code=error.code, advice=advice) from error
 
 
 def _check_declared_results(

@@ -29,6 +29,7 @@ from quorumlab.sim_core.methods.thresholds.lines import (
 )
 from quorumlab.sim_core.methods.thresholds.results import (
     PointRuns,
+    doubts_on_categories,
     single_values,
     values_over_clock,
     values_over_steps,
@@ -66,9 +67,10 @@ def with_thresholds(found: Findings, so_far: History, config: ExperimentConfig) 
     """Return findings with the study's thresholds, and a warning for each that cannot be computed."""
     boundaries = []
     warnings = list(found.warnings)
-    for name in config.named_thresholds if _has_results(so_far) else ():
+    for name, asked in config.named_thresholds.items() if _has_results(so_far) else ():
         try:
             boundaries.append(Reading(name, config, so_far).boundary)
+            warnings += doubts_on_categories(so_far.records, asked.y)
         except ConfigurationError as error:  # the runs and all other findings must stay readable
             warnings.append(Doubt(NO_THRESHOLD, str(error)))
     found = replace(found, warnings=tuple(warnings))

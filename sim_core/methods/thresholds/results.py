@@ -28,7 +28,8 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.per_draw import per_draw
 from quorumlab.sim_core.results.outcomes.formulas import setting_of
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.categories import with_shares
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.batches import Batch
 from quorumlab.sim_core.results.series.curves import DrawMeans
@@ -38,6 +39,7 @@ from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.arithmetic import Formula
 from quorumlab.sim_core.settings.thresholds import Threshold
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -70,6 +72,18 @@ def single_values(records: Sequence[RunRecord], y: str, ledger: Ledger) -> dict[
         label: _point_runs(runs, {r.replicate: [r.metrics.get(y)] for r in runs}, 1)
         for label, runs in _ended(with_values(records, [y], ledger)).items()
     }
+
+
+def doubts_on_categories(records: Sequence[RunRecord], y: str) -> list[Doubt]:
+    """Return a warning for each share in `y`, such as `end=ded`, whose value no run has."""
+    if "=" not in y:
+        return []
+    finished = [run for run in records if run.state == State.FINISHED]
+    operands = formula_of(y, metric_names(finished)).operands
+    first, *_ = with_shares(finished, operands)
+    return [
+        each for each in first.caveats.of_analysis if each not in finished[0].caveats.of_analysis
+    ]
 
 
 def values_over_steps(

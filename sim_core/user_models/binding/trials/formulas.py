@@ -18,7 +18,7 @@ from quorumlab.sim_core.runs.points.namesakes import (
     ambiguous_name,
     overwritten_by,
 )
-from quorumlab.sim_core.settings import figures, outcomes
+from quorumlab.sim_core.settings import figures, outcomes, thresholds
 from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError, parse_formula
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.meanings import Definition
@@ -37,7 +37,7 @@ LOG = BothLoggers("quorumlab.experiment")
 def expect_unambiguous(
     settings: ExternalSettings, loaded: LoadedModel, values: Mapping[str, Any], trials: Trials
 ) -> None:
-    """Check the formulas of the outcomes and figures among composed values.
+    """Check the formulas of the outcomes, figures and thresholds among composed values.
 
     Raises:
         ConfigurationError: a name is no metric, but a parameter and also a value of the intervention
@@ -78,11 +78,10 @@ def _operands(values: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield the key of each formula with each operand that is no outcome. The values are not validated yet."""
     named = _section(values, outcomes.SECTION)
     texts = [(f"{outcomes.SECTION}.{name}", text) for name, text in named.items()]
-    for name, figure in _section(values, figures.SECTION).items():
-        y = figure.get("y") if isinstance(figure, dict) else None
-        texts += [
-            (f"{figures.SECTION}.{name}", each) for each in (y if isinstance(y, list) else [y])
-        ]
+    for section in (figures.SECTION, thresholds.SECTION):
+        for name, described in _section(values, section).items():
+            y = described.get("y") if isinstance(described, dict) else None
+            texts += [(f"{section}.{name}", each) for each in (y if isinstance(y, list) else [y])]
     for key, text in texts:
         with suppress(FormulaError):  # the validation names it
             formula = parse_formula(Definition.of(text).formula) if isinstance(text, str) else None

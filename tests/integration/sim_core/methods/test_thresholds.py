@@ -37,6 +37,15 @@ def patchy(density=0.5, seed=0):
 def rules(density=0.5, seed=0):
     return [{"rule": "a", "score": density}, {"rule": "b", "score": 2 * density}]
 
+def outbreak(density=0.5, seed=0):
+    if density < 0.3:
+        return {"end": "calm"}
+    return {"end": "riot", "peak": fire(density, seed=seed)["burnt"]}
+
+def hump(density=0.5, seed=0):
+    noise = random.Random(seed).random()
+    return {"burnt": {0.2: -90, 0.4: 90, 0.6: 90 + 80 * noise, 0.8: -0.1}[density] + noise / 99}
+
 def shop(rate=1.0, seed=0):
     chance = random.Random(f"{seed} {rate}")
     times = [0.0]
@@ -59,6 +68,11 @@ class Farm:
 
     def metrics(self):
         return {"profit": self.profit}
+
+class Orchard(Farm):
+    def __init__(self, gain=1, seed=0):
+        self.gain = gain
+        self.profit = 0
 """
 FILES = {"tipping.py": MODELS}
 FAST = ("isolation=none", "check_seed=false")
@@ -300,6 +314,8 @@ def test_unknown_result_is_an_error_of_the_command():
     ("model", "fields", "words"),
     [
         ("fire", "x: density, y: 2 * burnd", "no metric 'burnd'"),
+        ("fire", "x: density, y: zzz", "declare it: metrics.zzz=neither"),
+        ("fire", "x: time, y: burnt", "no factor or series 'time'"),
         ("fire", "x: density, y: burnt +", "cannot read"),
         ("Farm", "x: step, y: profti", "no series 'profti'"),
         ("shop", "x: log.time, y: log.serve / 2", "no series 'log.serve'"),
@@ -307,7 +323,7 @@ def test_unknown_result_is_an_error_of_the_command():
     ],
 )
 def test_misspelt_result_ends_the_command_at_the_first_results(model, fields, words):
-    name = f"early{len(fields)}{model}"
+    name = "early" + "".join(filter(str.isalpha, fields + words))[:40]
     points = {"fire": FIRE[2:], "Farm": (*FAST, "simulation.steps=3"), "shop": FAST}[model]
     asked = f"thresholds.a={{{fields}, level: 0}}"
     settings = "experiment.replicates=1000", f"experiment.name={name}"
@@ -316,16 +332,42 @@ def test_misspelt_result_ends_the_command_at_the_first_results(model, fields, wo
     assert "thresholds.a" in done.err
     assert words in done.err
     with opened(Path("workspace")) as (_, ledger):
-        assert len(ledger.runs_of(name, begun_only=True)) < 1000
+        assert len(ledger.runs_of(name, begun_only=True)) < 100
+
+
+def test_declared_result_may_come_later_and_an_unknown_category_gets_a_warning():
+    late = STORED.replace("burnt", "peak"), "metrics.peak=neither", "experiment.replicates=6"
+    misspelt = "thresholds.riots={x: density, y: 'end=roit', level: 0.5}"
+    found = ran("--model", "tipping.py:outbreak", *FIRE[2:], *late, misspelt, name="late")
+    assert covers(quorumlab.load("late").thresholds[:1], 0.537)
+    assert "No run has ended with end=roit. end is calm, riot" in found.said
+
+
+def test_answer_says_that_a_curve_may_cross_again():
+    ran("--model", "tipping.py:hump", *FIRE[2:], "experiment.replicates=8", STORED, name="hump")
+    assert "(0.2 to 0.4). Caution: it may cross again" in quorumlab.load("hump").answer
+
+
+def test_ambiguous_name_is_refused_before_the_runs():
+    asked = "thresholds.a={x: step, y: profit / gain, level: 1}"
+    changed = (
+        "parameters.gain=1",
+        "intervention.step=2",
+        "intervention.gain=2",
+        "simulation.steps=4",
+    )
+    done = attempt("--model", "tipping.py:Orchard", *changed, asked, "experiment.name=ambiguous")
+    assert done.code == 2
+    assert "thresholds.a" in done.err
+    assert not Path("workspace/experiments/ambiguous").exists()
 
 
 @pytest.mark.nightly
 @pytest.mark.parametrize(
     ("model", "fields", "words"),
     [
-        ("fire", "x: density, y: 2 * zzz", "no metric 'zzz'"),
+        ("fire", "x: density, y: 2 * z.z", "no metric 'z.z'"),
         ("fire", "x: step, y: burnt", "needs a series"),
-        ("fire", "x: time, y: burnt", "no factor or series 'time'"),
         ("rules", "x: rule, y: score", "x must be a numeric factor"),
     ],
 )
