@@ -3,6 +3,7 @@
     outcomes      the outcomes over the strongest factor, or at each named point
     over_FACTOR   the same over another factor, if the first figure cannot show its effect
     over_time     the series that the outcomes come from
+    by_position   the same for returned lists without a clock, whose items need not be steps
 
 They have only the fields that a study can write, and `figures/tables` computes them like any other.
 That package also knows best which roles a set of points allows. So a figure has several candidates, the
@@ -44,6 +45,7 @@ MAX_NAMED_POINTS = 24
 """More points are drawn over their factors, because their names would not fit below an axis."""
 OUTCOMES = "outcomes"
 OVER_TIME = "over_time"
+BY_POSITION = "by_position"
 POSITION = "position in the series"
 type Fields = dict[str, Any]
 
@@ -189,6 +191,7 @@ def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Itera
     )
     names = [name for name in dict.fromkeys(behind) if name is not None]
     x = STEP
+    figure_name = OVER_TIME
     titles = _titles_of_interventions(source)
     if names and all(run.horizon == 1 for run in source.finished):  # a log may have its own clock
         clocks = [name for name in series if is_named_like_a_time(name, source.time.unit)]
@@ -196,9 +199,8 @@ def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Itera
         table = next(iter(names), "").rpartition(".")[0]
         names = [name for name in names if name.rpartition(".")[0] == table]
         x = next((name for name in clocks if name.rpartition(".")[0] == table), STEP)
-        if (
-            x not in clocks and source.time.unit == STEP
-        ):  # its items may as well be places or agents
+        if x not in clocks and source.time.unit == STEP:  # its items may be places or agents
+            figure_name = BY_POSITION
             titles |= {STEP: POSITION}
     names = names[:MAX_SERIES]
     if not names:
@@ -207,7 +209,7 @@ def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Itera
     candidates = (
         _with_y(start | fields, names) for fields in _curves(source, layout, outcomes, len(names))
     )
-    yield from _first_possible(OVER_TIME, candidates, source, "courses")
+    yield from _first_possible(figure_name, candidates, source, "courses")
 
 
 def _series_with_steps(source: Source) -> list[str]:

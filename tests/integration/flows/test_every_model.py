@@ -211,7 +211,8 @@ def test_publish(name, workspace):
         metrics = [client.get_run(point["mlflow_run_id"]).data.metrics for point in points]
     keys = (f"sum_{KINDS[name].series}_", f"Outcome/{KINDS[name].series}.sum")
     assert [each[key] for each in metrics for key in keys if key in each] == [32, 48]
-    assert (folder / "plots" / "over_time.png").is_file()
+    figure = "by_position" if name == "function" else "over_time"
+    assert (folder / "plots" / f"{figure}.png").is_file()
     assert name == "network" or "honest nodes" not in (folder / "report.html").read_text()
 
 

@@ -72,7 +72,7 @@ def test_default_figures_are_descriptions_that_can_be_pasted_into_the_study():
     settings = "output.plots=main", "output.tables=true", "outcomes.peak=max(ill)"
     said = ran(*sweep, *settings, name="main").said
     folder = Path("workspace/experiments/main")
-    assert pictures("main") == {"outcomes", "over_time"}
+    assert pictures("main") == {"outcomes", "by_position"}
     assert "outcomes.png" in said
     peaks = pd.read_csv(folder / "plots/outcomes.csv")
     assert sorted(peaks["value"]) == sorted(3 * b * size for b in (1, 3, 5) for size in (10, 20))
@@ -80,16 +80,16 @@ def test_default_figures_are_descriptions_that_can_be_pasted_into_the_study():
     assert unescape(block).splitlines() == [
         "figures:",
         "  outcomes: {x: beta, y: peak, color: size}",
-        "  over_time: {x: step, y: ill, color: beta, facet: size, titles: {step: position in the series}}",
+        "  by_position: {x: step, y: ill, color: beta, facet: size, titles: {step: position in the series}}",
     ]
     assert quorumlab.load("main").figure("outcomes", titles={"y": "Y"}).axes[0].get_ylabel() == "Y"
-    before = (folder / "plots/over_time.csv").read_text()
+    before = (folder / "plots/by_position.csv").read_text()
 
     pasted = "\n".join(line for line in unescape(block).splitlines() if "outcomes" not in line)
     Path("conf/study/pasted.yaml").write_text(f"# @package _global_\n{pasted}")
     ran(*sweep, *settings, "+study=pasted", name="main")
-    assert pictures("main") == {"over_time"}
-    assert (folder / "plots/over_time.csv").read_text() == before
+    assert pictures("main") == {"by_position"}
+    assert (folder / "plots/by_position.csv").read_text() == before
     assert "paste this" not in (folder / "report.html").read_text()
 
 

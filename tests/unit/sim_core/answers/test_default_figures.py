@@ -74,7 +74,7 @@ def steps_of(runs):
 def test_returned_list_is_not_said_to_go_by_steps():
     runs = runs_of(linear, grid(a=[1, 2]), 2)
     found = described([replace(run, steps=1, horizon=1) for run in runs], steps_of)
-    assert found["over_time"]["titles"] == {"step": "position in the series"}
+    assert found["by_position"]["titles"] == {"step": "position in the series"}
 
 
 def test_time_course_of_a_large_grid_follows_the_line_with_the_largest_change():
