@@ -48,7 +48,7 @@ from quorumlab.sim_core.answers.further import (
 from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.statements import Answer, Claim, Statement, said_once, stated
 from quorumlab.sim_core.answers.sweeps import sentences
-from quorumlab.sim_core.answers.sweeps.answer import answer_of_sweep, of_response
+from quorumlab.sim_core.answers.sweeps.answer import answer_of_sweep, of_response, of_view
 from quorumlab.sim_core.inference.caution_kinds import Circumstance
 from quorumlab.sim_core.inference.comparison import Comparison, most_significant
 from quorumlab.sim_core.inference.differences import SignificanceTest
@@ -113,10 +113,10 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS, names: Names = PLAIN) -
             for response in sweep.responses
             if response.metric in [*report.best][:1] and response.shown
         ]
-        statements += [
-            of_response(sweep, response, sentences.on_response(sweep, response), names)
-            for response in ranked
-        ]
+        for response in ranked:
+            statements += [of_view(view, "", names) for view in report.views_of(response)] or [
+                of_response(sweep, response, sentences.on_response(sweep, response), names)
+            ]
     statements += [statement_of(finding, names) for finding in _by_metric(findings, report)]
     is_part = len(comparisons) < len(report.verdicts.comparisons)
     omitted = [comparison for comparison in reported if comparison not in findings]
@@ -128,6 +128,8 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS, names: Names = PLAIN) -
         statements.append(Statement(f"the points also differ in {some(list(untold))}"))
     statements += further
     heading = "Which point is best?" if leading else f"Compared with {baseline}{step}"
+    if not leading and any(c.drawing and not c.drawing.shows_means for c in columns.values()):
+        heading = f"Means compared with {baseline}{step}"
     return Answer(
         heading,
         tuple(said_once(statements)),

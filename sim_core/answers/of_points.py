@@ -28,8 +28,10 @@ from quorumlab.sim_core.answers.point_tables import (
     settings_in_words,
 )
 from quorumlab.sim_core.answers.statements import Answer, Statement
+from quorumlab.sim_core.answers.sweeps.answer import leading_view
+from quorumlab.sim_core.answers.sweeps.as_drawn import with_views
 from quorumlab.sim_core.answers.sweeps.shapes_table import shapes_table
-from quorumlab.sim_core.answers.sweeps.tables import effects_table, glance_at
+from quorumlab.sim_core.answers.sweeps.tables import effects_table, glance_at_view
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.factors import (
@@ -92,7 +94,7 @@ def compared(
                 f"the baseline {question.baseline} is not among the points where {in_words(question.where)}. "
                 "Choose another baseline, or another slice with --where"
             )
-    report = compare(records, labels, question)
+    report = with_views(compare(records, labels, question), labels, records)
     if question.with_bands:
         from quorumlab.sim_core.inference.stored_bands import with_bands  # imports pandas
 
@@ -139,7 +141,7 @@ def findings_of_points(
         answer = _with_settings(answer_of(report, MAX_STATEMENTS, Names(points)), points)
         answer = replace(answer, notes=(*answer.notes, *meanings.notes))
     if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
-        glance = glance_at(sweep, {point.label: point.intervals for point in points})
+        glance = glance_at_view(leading_view(report, sweep), {p.label: p.intervals for p in points})
     layout = sweep.layout if sweep else layout_of(points)
     layout = layout or Layout(tuple(labels), tuple(factors_of(points)), False, True)
 
@@ -172,7 +174,9 @@ def findings_of_points(
         short_answer=answer.statements[:MAX_LEADING] if report and report.is_sweep else (),
         short_tables=overview,
         glance=glance,
-        shapes=partial(shapes_table, sweep) if report and sweep and report.is_sweep else None,
+        shapes=partial(shapes_table, sweep, report.views)
+        if report and sweep and report.is_sweep
+        else None,
         views=views if layout.factors and any(record.metrics for record in records) else None,
     )
 

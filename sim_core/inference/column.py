@@ -89,6 +89,8 @@ class Column:
     """Whether the answer may give it sentences. See `Meanings.is_told`."""
     drawing: Drawing | None = None
     """How a figure of the study shows it."""
+    is_estimate: bool = False
+    """Whether the values are no runs, but have a figure's estimate as their mean (`jackknife.py`)."""
 
     @property
     def sign(self) -> int:

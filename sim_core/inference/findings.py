@@ -16,7 +16,7 @@ from quorumlab.sim_core.inference.descriptive.bands import Bands
 from quorumlab.sim_core.inference.pairing import LeftOut
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.ranking import Ranking
-from quorumlab.sim_core.inference.sweeps.effect import Sweep
+from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep, View
 from quorumlab.sim_core.inference.uncertainty.ranges import Percentile
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
 from quorumlab.sim_core.results.means.intervals import Interval
@@ -129,6 +129,12 @@ class Report:
     """The reasons, seen in the model's runs, to distrust the results."""
     names: FactorNames = field(default=PLAIN_NAMES, repr=False, compare=False)
     """The names that sentences give to factors and uncertain inputs."""
+    views: tuple[View, ...] = field(default=(), repr=False, compare=False)
+    """The outcomes that the study's figures show otherwise than `sweep` has them."""
+
+    def views_of(self, response: Response) -> list[View]:
+        """Return the views that stand for an outcome of the `sweep`. Most outcomes have none."""
+        return [view for view in self.views if view.response.metric == response.metric]
 
     @property
     def n_points(self) -> int:

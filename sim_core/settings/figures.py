@@ -172,8 +172,9 @@ def as_yaml(figures: Mapping[str, Figure]) -> str:
 def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
     """Return the drawings of each `y` in the setting `figures`. A function says nothing.
 
-    >>> drawings_in({"a": {"x": "rate", "y": "wait", "log": "x"}, "b": "figures.py:b"})
-    {'wait': (Drawing(x='rate', factors=('rate',), is_log=False),)}
+    >>> (drawing,) = drawings_in({"a": {"x": "n", "y": "wait", "log": "x"}, "b": "f.py:b"})["wait"]
+    >>> drawing.factors, drawing.is_log, drawing.estimator
+    (('n',), False, 'mean')
     """
     drawings: dict[str, tuple[Drawing, ...]] = {}
     for fields in section.values():
@@ -183,10 +184,17 @@ def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
         factors = *filter(None, [figure.x]), *figure.color, *figure.facet
         # An ecdf has only one axis of values.
         is_log = figure.has_log if figure.kind == "ecdf" else "y" in figure.log
-        drawing = Drawing(
-            STEP if figure.is_over_steps else figure.x, factors, is_log if figure.log else None
-        )
         for name in figure.y:
+            drawing = Drawing(
+                name,
+                STEP if figure.is_over_steps else figure.x,
+                factors,
+                is_log if figure.log else None,
+                figure.where,
+                figure.relative_to,
+                "median" if figure.kind == "box" else figure.estimator or "mean",
+                is_distribution=figure.kind in ("box", "ecdf"),
+            )
             drawings[name] = *drawings.get(name, ()), drawing
     return drawings
 

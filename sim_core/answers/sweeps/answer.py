@@ -2,7 +2,8 @@
 
 Missing runs come first, because they limit all later statements. Then each outcome with a finding
 gets a sentence, in the order of the outcomes and not of their p-values. If the study has figures,
-only their outcomes and those that the user has named get one. A model may have dozens of
+only their outcomes and those that the user has named get one, as the figures show them
+(`as_drawn.py`). A model may have dozens of
 outcomes, so the sentences become brief after `ROOM_FOR_DETAILS` characters, and end after `ROOM`.
 The remaining outcomes are only named. Characters are counted with labels for points, so that the
 choice is the same for all `Names`.
@@ -27,6 +28,7 @@ from quorumlab.sim_core.answers.statements import (
     Clauses,
     Statement,
     followed,
+    preceded,
     said_once,
     stated,
     text_of,
@@ -35,14 +37,16 @@ from quorumlab.sim_core.answers.sweeps import sentences
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.ranking import Ranking
-from quorumlab.sim_core.inference.sweeps.effect import FEW_SEEDS, Response, Sweep
+from quorumlab.sim_core.inference.sweeps.effect import FEW_SEEDS, Response, Sweep, View
 from quorumlab.sim_core.text.formatting import some
 
-BRACKETS = "Brackets give means, by default at the lowest and highest value of a factor."
+BRACKETS = "Brackets give {}, by default at the lowest and highest value of a factor."
 # The maximum number of outcomes that get a sentence, and the number of characters after which no
 # further outcome gets one.
 MAX_RESPONSES = 8
 ROOM = 900
+MAX_VIEWS = 4
+"""The maximum number of sentences on one outcome, if several figures show it."""
 
 ROOM_FOR_DETAILS = 400
 """After this many characters, sentences are brief."""
@@ -61,8 +65,10 @@ def answer_of_sweep(
     with_findings = [
         response
         for response in sweep.responses
-        if response.has_finding and not response.repeats and response.column.is_told
+        if (response.has_finding and not response.repeats and response.column.is_told)
+        or report.views_of(response)
     ]
+    shown |= {view.response.metric for view in report.views}
     with_findings.sort(key=lambda response: response.metric not in shown)
     # "At the last step" goes into the heading, unless some outcomes are about the whole run.
     is_mixed = any(response.column.is_derived for response in (*sweep.shown, *with_findings))
@@ -77,19 +83,23 @@ def answer_of_sweep(
         reported.append(response)
         ranking = rankings.get(response.metric)
         step = when(response.column) if is_mixed else ""
-        if response.has_sentence:
-            clauses = sentences.on_response(
-                sweep, response, step, is_brief=length > ROOM_FOR_DETAILS
-            )
+        is_brief = length > ROOM_FOR_DETAILS
+        views = report.views_of(response)
+        for view in views[:MAX_VIEWS]:
+            statements.append(of_view(view, step, names, is_brief=is_brief))
+            length += len(of_view(view, step, PLAIN, is_brief=is_brief).text)
+        if response.has_sentence and not views:
+            clauses = sentences.on_response(sweep, response, step, is_brief=is_brief)
             best = ranking if is_ranked else None
             statements.append(of_response(sweep, response, clauses, names, best))
             length += len(of_response(sweep, response, clauses, PLAIN, best).text)
-        if response.groups and not (has_groups and response.shown):
+        is_sliced = bool(views) and all(view.where for view in views)
+        if response.groups and not is_sliced and not (has_groups and response.shown):
             text = sentences.on_groups(sweep, response)
             has_groups = True
             statements.append(Statement(text, lead=response.column.words))
             length += len(text)
-        if ranking and not is_ranked:
+        if ranking and (views or not is_ranked):
             statements.append(of_ranking(ranking, names))
             length += len(ranking_sentence(ranking))
             is_ranked = True
@@ -99,7 +109,7 @@ def answer_of_sweep(
         if all(response is not other for other in reported)
         and (response.column.is_told or (response.has_finding and not response.repeats))
     ]
-    statements += map(Statement, sentences.on_the_rest(sweep, omitted))
+    statements += map(Statement, sentences.on_the_rest(sweep, omitted, is_first=not reported))
     statements += map(Statement, sentences.on_lone_points(sweep, names))
     unaffected = (response.column for response in omitted if not response.has_finding)
     statements += _read_too_late(unaffected, names)
@@ -109,12 +119,36 @@ def answer_of_sweep(
     factors = [sweep.layout.factors[axis].short_name for axis in sweep.layout.order_of_sweep]
     causes = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
     step = AT_LAST_STEP if report.outcomes.have_last_values and not is_mixed else ""
-    legend = (
-        BRACKETS if sweep.layout.is_grid and any(response.shown for response in reported) else ""
-    )
-    notes = tuple(filter(None, [*_notes_on_sweep(sweep), *on_last_values(report), legend]))
+    legend = ""
+    quoted = [*reported, *(view.response for view in report.views)]
+    if sweep.layout.is_grid and any(response.shown for response in quoted):
+        has_estimates = any(response.column.is_estimate for response in quoted)
+        legend = BRACKETS.format("the values of the figures" if has_estimates else "means")
+    on_lead = _notes_on_sweep(leading_view(report, sweep).sweep)
+    notes = tuple(filter(None, [*on_lead, *on_last_values(report), legend]))
     heading = f"How do the results{step} depend on {causes}?"
     return Answer(heading, (*said_once(statements), *further), notes, legend)
+
+
+def leading_view(report: Report, sweep: Sweep) -> View:
+    """Return what the first table shows: the first outcome as its figure has it, or else the sweep."""
+    for response in sweep.responses:
+        if views := report.views_of(response):
+            is_whole = not (views[0].where or views[0].response.column.is_estimate)
+            return View(sweep) if is_whole else views[0]
+        if response is sweep.lead:
+            break
+    return View(sweep)
+
+
+def of_view(view: View, step: str, names: Names, *, is_brief: bool = False) -> Statement:
+    """Return the sentence on an outcome as a figure shows it. No table of shapes can replace it."""
+    clauses = sentences.on_response(view.sweep, view.response, step, is_brief=is_brief)
+    lead = view.response.column.words
+    if view.where:
+        clauses = preceded(f"where {view.where},", clauses)
+        lead = f"where {view.where}, {lead}"
+    return of_response(view.sweep, view.response, clauses, names)._replace(lead=lead, metric="")
 
 
 def _read_too_late(columns: Iterable[Column], names: Names) -> list[Statement]:

@@ -222,8 +222,10 @@ def _on_other_findings(responses: Sequence[Response]) -> Iterator[str]:
         yield f"the runs split into two groups in {some(split)}"
 
 
-def on_the_rest(sweep: Sweep, untold: Sequence[Response]) -> Iterator[str]:
-    """Name or count the metrics that get no sentence of their own."""
+def on_the_rest(
+    sweep: Sweep, untold: Sequence[Response], *, is_first: bool = False
+) -> Iterator[str]:
+    """Name or count the metrics that get no sentence. `is_first` is true if none has got one."""
     copies = [response for response in untold if response.repeats]
     untold = [response for response in untold if not response.repeats]
     with_effects = [response for response in untold if response.shown or response.unconfirmed]
@@ -238,7 +240,7 @@ def on_the_rest(sweep: Sweep, untold: Sequence[Response]) -> Iterator[str]:
         names = some([response.metric for response in with_effects])
         verb = "depends" if len(with_effects) == 1 else "depend"
         causes = " or ".join(factors) if 0 < len(factors) < 4 else "the factors"
-        yield f"{names} also {verb} on {causes}"
+        yield f"{names}{'' if is_first else ' also'} {verb} on {causes}"
     yield from _on_other_findings(untold)
     groups: dict[str, list[str]] = {}
     for response in (

@@ -24,7 +24,7 @@ from quorumlab.sim_core.answers.sweeps.sentences import absence_in_words
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.sweeps.curve_claims import CurveClaim
-from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep
+from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep, View
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES, TURNS
 from quorumlab.sim_core.inference.sweeps.slices import claims_on
@@ -35,10 +35,11 @@ MAX_FACTORS = 4
 """More columns of words do not fit into a terminal."""
 
 
-def shapes_table(sweep: Sweep) -> ReportTable | None:
+def shapes_table(sweep: Sweep, views: Sequence[View] = ()) -> ReportTable | None:
     """Return the shapes of the outcomes that depend on a factor.
 
-    Return None if the table of means says more, as it does for one factor or one outcome.
+    Return None if the table of means says more, as it does for one factor or one outcome. An
+    outcome with one of the `views` keeps its sentences, and gets no row.
     """
     layout = sweep.layout
     shown = {response.metric for response in sweep.shown}
@@ -48,6 +49,7 @@ def shapes_table(sweep: Sweep) -> ReportTable | None:
         if (response.shown or response.unconfirmed)
         and not response.repeats
         and response.column.is_told
+        and all(view.response.metric != response.metric for view in views)
     ]
     responses.sort(key=lambda response: response.metric not in shown)
     if not layout.is_grid or not 1 < len(layout.factors) <= MAX_FACTORS or len(responses) < 2:

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.answers.names import Names
+from quorumlab.sim_core.answers.sweeps.as_drawn import MEAN_OF
 from quorumlab.sim_core.answers.sweeps.clauses import condition_in_words
 from quorumlab.sim_core.answers.tables import FAILED, ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor
@@ -20,6 +21,7 @@ from quorumlab.sim_core.inference.sweeps.effect import (
     FactorEffect,
     Response,
     Sweep,
+    View,
 )
 from quorumlab.sim_core.inference.sweeps.joining import conditions_of_block
 from quorumlab.sim_core.inference.sweeps.layout import Layout
@@ -63,6 +65,24 @@ class GroupMean(NamedTuple):
         if math.isnan(self.value) and self.has_failures:
             return FAILED
         return f"{PARTLY if self.is_partial else ''}{self.value:z{form}}"
+
+
+def glance_at_view(view: View, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
+    """Return the table of `glance_at` with the numbers of a figure. `intervals` are those of means."""
+    table = glance_at(view.sweep, {} if view.sweep.lead.column.is_estimate else intervals)
+    if not view.where:
+        return table
+    return table._replace(title=f"Where {view.where}: {table.title[0].lower()}{table.title[1:]}")
+
+
+def _subject(response: Response) -> str:
+    """Return the start of a title, such as `Mean wait`."""
+    column = response.column
+    if column.is_estimate:
+        return f"Values of {column.words}"
+    if column.is_derived:
+        return f"Means of {column.words.removeprefix(MEAN_OF)}"
+    return f"Mean {column.metric}"
 
 
 def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
@@ -134,6 +154,8 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
             bar = partial(_bar, largest=np.nanmax(values))
             columns.append(TableColumn("", values, bar, is_text=True))
     title = "Means, ± their 95 % margin of error" if has_margins else "Means"
+    if sweep.lead.column.is_estimate:
+        title = _subject(sweep.lead)
     in_table = {response.metric for response in shown}
     left_out = [
         response.metric
@@ -201,10 +223,11 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
         for place, level in enumerate(across.levels)
     ]
     over = f" over all {some([other.short_name for other in others])}" if others else ""
-    name = f"Means of {first.column.words}" if first.column.is_derived else f"Mean {first.metric}"
-    if first.column.is_derived and others:
+    if others and first.column.is_estimate:
+        over = f", averaged{over}"
+    elif others and first.column.is_derived:
         over = f", and{over}"
-    title = f"{name}{over}, with a column for each {across.short_name}"
+    title = f"{_subject(first)}{over}, with a column for each {across.short_name}"
     # A point that two parts share has a cell in each of them, and needs no explanation.
     cells = Counter(zip(layout.labels, layout.parts or layout.labels, strict=True))
     if repeated := list(dict.fromkeys(label for (label, _), count in cells.items() if count > 1)):
@@ -245,7 +268,7 @@ def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
         TableColumn("to", shown, partial(end, -1)),
     ]
     some_only = f" (the first {len(shown)} of {len(curves)})" if len(shown) < len(curves) else ""
-    return ReportTable(f"Means of {first.column.words} along each factor{some_only}", columns)
+    return ReportTable(f"{_subject(first)} along each factor{some_only}", columns)
 
 
 def _line_name(layout: Layout, curves: Sequence[Curve], curve: Curve) -> str:
@@ -289,7 +312,7 @@ def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:
         TableColumn("share of the variance", [round(effect.share, 2) for effect in shown], percent),
     ]
     some_only = f" (the strongest {len(shown)} of {len(effects)})" if effects[MAX_FACTORS:] else ""
-    return ReportTable(f"Mean {first.metric} over each factor by itself{some_only}", columns)
+    return ReportTable(f"{_subject(first)} over each factor by itself{some_only}", columns)
 
 
 def _span(values: Sequence[float]) -> str:

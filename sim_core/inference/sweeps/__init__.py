@@ -36,7 +36,8 @@ The order of events
    claims are value objects (`curve_claims`), and `joining` states the block in which each claim
    holds.
 
-`answers/sweeps` puts the claims into words.
+`answers/sweeps` puts the claims into words. With `jackknife`, the same steps judge other estimates
+than the mean.
 
 For example, `dose` has the levels 0 to 5, and helps only if `treated` is true. Step 2 finds that the
 two factors interact. Step 4 therefore looks at two slices, of which one is flat and one rises. The

@@ -124,7 +124,7 @@ def _may_have_groups(column: Column) -> bool:
 
     A spread or the time of a peak splits wherever its metric does, and one report is enough.
     """
-    if column.is_binary:
+    if column.is_binary or column.is_estimate:
         return False
     return column.outcome.statistic != Statistic.SPREAD and not column.outcome.is_time
 

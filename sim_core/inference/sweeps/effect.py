@@ -311,6 +311,20 @@ class Sweep:
         return list(dict.fromkeys([*drawn, *self.axes(response)]))
 
 
+class View(NamedTuple):
+    """One outcome as a figure shows it: at some of the points, or as another estimate than the mean."""
+
+    sweep: Sweep
+    """The figure's points, with the outcome as the only response."""
+    where: str = ""
+    """The slice in words, unless the figure has all points."""
+
+    @property
+    def response(self) -> Response:
+        """The effects on the outcome."""
+        return self.sweep.responses[0]
+
+
 def _is_rescaled(panel: Sequence[Response], earlier: Sequence[Sequence[Response]]) -> bool:
     """Return whether a panel is a rescaled copy of an earlier one, such as a count in percent."""
     runs = panel[0].runs

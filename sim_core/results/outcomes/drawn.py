@@ -4,6 +4,7 @@
     `y: max(ill) / size`            that value, which is computed if it is no outcome yet
     `y: state`, a category          the outcomes that were chosen for its values
     `x: step, y: 100 * ill`         the outcomes that were chosen for `ill`, such as its peak
+    `y: each(waits), kind: box`     the mean of each run's items
 
 The other outcomes stay in all tables. See `Meanings.is_told` for those that still get a sentence.
 """
@@ -19,7 +20,9 @@ from quorumlab.sim_core.results.outcomes.expressions import with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in, is_numeric_setting
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.settings.figures import STEP
-from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome
+from quorumlab.sim_core.settings.metrics.drawings import Drawing
+from quorumlab.sim_core.settings.metrics.of_figures import lists_in
+from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome, Statistic
 
 
 def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord]:
@@ -33,25 +36,42 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
         for name in (*meanings.main(known), *meanings.beyond_limit(known))
     ]
     clocks = {STEP}.union(*(run.courses for run in runs))
+    means = {
+        name: list(map(_mean_of_items, lists))
+        for name, drawings in meanings.figures.items()
+        if (lists := _lists_of(name, drawings, runs))
+    }
     final = [
         name
         for name, drawings in meanings.figures.items()
         if any(drawing.x not in clocks for drawing in drawings)
         and not _is_theory(name, runs, known)
+        and name not in means
     ]
     evaluated = runs
-    for name in (name for name in final if name not in known):
+    of_lists = [outcome for outcomes in means.values() for outcome in outcomes]
+    wanted = dict.fromkeys([*final, *(outcome.name for outcome in of_lists)])
+    for name in (name for name in wanted if name not in known):
         evaluated = _with_value(ledger, evaluated, name)
     names = metric_names(evaluated)
+    # The items of these lists are observations, so their last value or their peak means nothing.
+    observed = {outcome.metric for outcome in of_lists if outcome.name in names}
+    observed -= {operand for name in meanings.figures.keys() - means for operand in _operands(name)}
+    chosen = [outcome for outcome in chosen if outcome.is_given or outcome.metric not in observed]
     drawn: dict[str, Outcome] = {}
-    for name in meanings.figures:
+    drawings_of: dict[str, tuple[Drawing, ...]] = {}
+    for name, drawings in meanings.figures.items():
         outcomes = _made_of(_operands(name), chosen)
-        if name in final and name in names:
+        if name in means:
+            outcomes = [outcome for outcome in means[name] if outcome.name in names]
+        elif name in final and name in names:
             outcome = meanings.outcome(name) or Outcome(name, name, is_given=True)
             outcomes = (
                 [] if outcome.repeats == SETTING else [outcome._replace(is_minor=False, repeats="")]
             )
         drawn |= {outcome.name: outcome for outcome in outcomes if outcome.name not in drawn}
+        for outcome in outcomes:
+            drawings_of[outcome.name] = *drawings_of.get(outcome.name, ()), *drawings
     if not drawn:
         return runs
     return with_chosen(
@@ -59,7 +79,7 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
         [run.metrics for run in evaluated],
         outcomes=(*drawn.values(), *(outcome for outcome in chosen if outcome.name not in drawn)),
         added=(*meanings.added, *(name for name in names if name not in known)),
-        drawn=tuple(drawn),
+        drawn=drawings_of,
     )
 
 
@@ -75,6 +95,21 @@ def _with_value(ledger: Ledger, runs: list[RunRecord], name: str) -> list[RunRec
 def _operands(name: str) -> Sequence[str]:
     formula = arithmetic_in(name)
     return formula.operands if formula else [name]
+
+
+def _lists_of(name: str, drawings: Sequence[Drawing], runs: Sequence[RunRecord]) -> list[str]:
+    """Return the lists whose distribution a `y` shows, or would show with `each`."""
+    if lists := lists_in(name):
+        return list(lists.values())
+    if not all(drawing.is_distribution for drawing in drawings):
+        return []
+    returned = {metric for run in runs if run.horizon == 1 for metric in run.courses}
+    return [operand for operand in _operands(name) if operand in returned]
+
+
+def _mean_of_items(name: str) -> Outcome:
+    words = f"{name}, averaged over all its values"
+    return Outcome(f"mean({name})", name, Statistic.MEAN, words, "mean of all its values")
 
 
 def _is_theory(name: str, runs: Sequence[RunRecord], known: Collection[str]) -> bool:

@@ -2,14 +2,31 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 
 class Drawing(NamedTuple):
     """How a figure shows one result."""
 
+    y: str
     x: str | None
     factors: tuple[str, ...]
     """The names in `x`, `color` and `facet`, in that order. They need not all be factors."""
     is_log: bool | None
     """Whether the result's axis is logarithmic, or None if the figure does not say."""
+    where: Mapping[str, Any]
+    relative_to: Mapping[str, Any]
+    estimator: str
+    """What is computed over the runs of a point. A box counts as `median`."""
+    is_distribution: bool
+
+    @property
+    def shows_means(self) -> bool:
+        """Whether the figure has the means themselves."""
+        return self.estimator == "mean" and not self.relative_to
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether the figure has the means of all points."""
+        return self.shows_means and not self.where

@@ -105,8 +105,8 @@ class Meanings:
     """The series whose values are the rows of a table of conditions, and not steps in time."""
     figures: Mapping[str, tuple[Drawing, ...]] = field(default_factory=dict)
     """How the study's figures show each of their `y`."""
-    drawn: tuple[str, ...] = ()
-    """The `outcomes` that those figures show."""
+    drawn: Mapping[str, tuple[Drawing, ...]] = field(default_factory=dict)
+    """The `outcomes` that those figures show, each with the drawings that it stands for."""
 
     def of(self, name: str) -> Metric:
         """Return a metric's description. An undeclared one has no preferred direction.

@@ -81,4 +81,4 @@ def as_subject(words: str) -> str:
     >>> as_subject("stock, averaged over the run") + " rises", as_subject("f(a, b)") + " rises"
     ('stock, averaged over the run, rises', 'f(a, b) rises')
     """
-    return f"{words}," if ", averaged over " in words else words
+    return f"{words}," if ", averaged over " in words or ", divided by " in words else words

@@ -1,5 +1,10 @@
 """The answer is about what the study's figures show."""
 
+import re
+import runpy
+from itertools import product
+
+import pandas as pd
 import pytest
 
 import quorumlab
@@ -80,3 +85,91 @@ def test_sweep_stores_verdicts_only_against_a_chosen_baseline():
         folder = quorumlab.load(name).folder
         assert ('"verdict"' in (folder / "comparison.json").read_text()) == has_verdicts
     assert quorumlab.load("plain").compare(metrics=["cost"])["difference"].tolist() == [12, 36]
+
+
+TRIAL = """
+import random
+
+def trial(dose=0, size=1, seed=0):
+    rng = random.Random(seed)
+    slope = 10 if size == 1 else -1
+    return {
+        "gain": 100 + slope * dose * size + rng.gauss(0, 1),
+        "error": rng.gauss(0, 4 - dose),
+        "time": (dose + 1) * (size + 2 / (dose + 1)) * rng.uniform(1, 1.1),
+        "sizes": sorted((rng.randint(1, 9 * dose + 9) for _ in range(200)), reverse=True),
+    }
+"""
+
+
+@pytest.fixture(scope="module")
+def trial():
+    """Return the answer and the first table for some figures, and the runs by hand."""
+    write({"trial.py": TRIAL})
+    model = runpy.run_path("trial.py")["trial"]
+    settings = product(range(3), (1, 2, 3), range(12))
+    runs = pd.DataFrame({"dose": d, "size": n, **model(d, n, seed)} for d, n, seed in settings)
+
+    def answer(figure):
+        study = f"""
+model: trial.py:trial
+experiment: {{name: trial, seeds: {list(range(12))}}}
+points: {{grid: ['parameters.dose=0,1,2', 'parameters.size=1,2,3']}}
+check_seed: false
+figures: {{f: {figure}}}
+"""
+        write({"conf/study/trial.yaml": study})
+        done = attempt("+study=trial", "experiment.replicates=12", "output.tables=true")
+        assert done.code == 0, done.err
+        return str(quorumlab.load("trial").answer), " ".join(done.out.split())
+
+    return answer, runs
+
+
+def quoted(pattern, answer):
+    """Return the two numbers that follow a pattern in brackets."""
+    found = re.search(rf"{pattern} \(([\d.]+) to ([\d.]+)\)", answer)
+    assert found, answer
+    return pytest.approx([float(found[1]), float(found[2])], rel=0.02)
+
+
+def test_sentence_and_table_are_about_the_slice_of_the_figure(trial):
+    answer, runs = trial
+    said, printed = answer("{x: dose, y: gain, where: {size: 3}}")
+    means = runs.query("size == 3").groupby("dose")["gain"].mean()
+    assert [means[0], means[2]] == quoted("where size is 3, gain falls with dose", said)
+    assert "gain rises" not in said
+    assert "Where size is 3: means" in printed
+
+
+def test_sentence_is_about_the_spread_that_the_figure_shows(trial):
+    answer, runs = trial
+    said, printed = answer("{x: dose, y: error, estimator: sd, where: {size: 1}}")
+    spreads = runs.query("size == 1").groupby("dose")["error"].std()
+    words = "the standard deviation of error over runs"
+    assert [spreads[0], spreads[2]] == quoted(f"{words} falls with dose", said)
+    assert f"values of {words}" in printed
+
+
+def test_sentence_is_about_the_ratios_that_the_figure_shows(trial):
+    answer, runs = trial
+    said, _ = answer("{x: dose, y: time, relative_to: {size: 3}, where: {size: 1}}")
+    means = runs.groupby(["size", "dose"])["time"].mean()
+    ratios = means[1] / means[3]
+    words = "time, divided by the mean where size is 3, falls with dose"
+    assert [ratios[0], ratios[2]] == quoted(words, said)
+
+
+def test_sentence_beside_medians_says_that_it_is_about_means(trial):
+    answer, _ = trial
+    said, _ = answer("{x: dose, y: time, color: size, estimator: median}")
+    assert "the mean of time rises with" in said
+
+
+@pytest.mark.parametrize("y", ["sizes", "each(sizes)"])
+def test_distribution_of_a_list_stands_for_its_mean(trial, y):
+    answer, runs = trial
+    said, _ = answer(f"{{y: {y}, color: dose, kind: ecdf}}")
+    means = runs["sizes"].explode().groupby(runs["dose"]).mean()
+    assert [means[0], means[2]] == quoted(r"sizes[^\n]* rises with dose", said)
+    assert "sizes = 1" not in said
