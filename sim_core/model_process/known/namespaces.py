@@ -2,7 +2,8 @@
 
 A *namespace* is the dictionary of a module, or of a class, function or object that has a public name in a
 module. A *table* is a dictionary, list or set with a public name in a namespace, such as `calendar.mdays`.
-`Namespaces` keeps a copy of each. After a run, one call of `gc.get_referents` shows whether any has changed.
+`Namespaces` keeps a copy of each. After a run, one call of `gc.get_referents` shows whether any of a
+`_Group` has changed, and only then are they compared one by one.
 
 A library also changes its own namespaces, when it fills a cache or makes something at its first use.
 Undoing half of that could break it, so `is_patch` tells the two apart.
@@ -26,6 +27,8 @@ ABSENT: Any = object()
 TABLES = (dict, list, set, defaultdict, OrderedDict)
 MAX_DEPTH = 2
 """The tables within a table count too."""
+GROUP_SIZE = 32
+"""Some table changes in almost every run of a Mesa model, and there are thousands of others."""
 MUTABLE_CLASS = 1 << 9
 """The bit of `type.__flags__` that the classes of compiled code usually lack."""
 PRIVATE_SETTINGS = ("_random_state",)
@@ -117,14 +120,34 @@ class _Copy:
             self.contents = self.holder.copy()
 
 
+class _Group:
+    """Some copies that are checked together."""
+
+    def __init__(self) -> None:
+        self.copies: list[_Copy] = []
+        self._holders: list[Any] = []
+        self.references: list[Any] | None = None
+        """All that the holders refer to, if they are known to be as recorded."""
+
+    def add(self, copy: _Copy) -> None:
+        self.copies.append(copy)
+        self._holders.append(copy.holder)
+        self.references = None
+
+    def restore(self) -> None:
+        references = self.references
+        if references is None or not _is_same(gc.get_referents(*self._holders), references):
+            for copy in self.copies:
+                copy.restore()
+            self.references = gc.get_referents(*self._holders)
+
+
 class Namespaces:
     """The namespaces and tables of some modules, as each run must find them."""
 
     def __init__(self) -> None:
         self._copies: dict[int, _Copy] = {}
-        self._holders: list[Any] = []
-        self._references: list[Any] | None = None
-        """All that the holders refer to, if they are known to be as recorded."""
+        self._groups = [_Group()]
         self._counters: list[tuple[Any, str, str]] = []
 
     def add(self, name: str) -> None:
@@ -132,17 +155,17 @@ class Namespaces:
         module = sys.modules.get(name)
         if issubclass(type(module), ModuleType) and is_public(name):
             self._add_owner(module, name, is_module=True)
-            self._references = None
 
     def read(self) -> list[Any]:
         """Return the present contents."""
-        return [holder.copy() for holder in self._holders]
+        return [copy.holder.copy() for copy in self._copies.values()]
 
     def accept_changes(self, before: list[Any]) -> None:
         """Keep what an import has changed since `read` gave these contents, but not what a run had."""
         for copy, contents in zip(self._copies.values(), before):
             copy.accept_changes(contents)
-        self._references = None
+        for group in self._groups:
+            group.references = None
 
     def restore(self) -> None:
         """Undo the patches of a run."""
@@ -150,11 +173,8 @@ class Namespaces:
             if repr(namespace_of(owner).get(name)) != first:
                 counter = itertools.count(*map(int, first[len("count(") : -1].split(",")))
                 _assign(owner, name, counter)
-        references = self._references
-        if references is None or not _is_same(gc.get_referents(*self._holders), references):
-            for copy in self._copies.values():
-                copy.restore()
-            self._references = gc.get_referents(*self._holders)
+        for group in self._groups:
+            group.restore()
 
     def _add_owner(self, owner: Any, path: str, *, is_module: bool = False) -> None:
         package = path.partition(".")[0]
@@ -184,8 +204,10 @@ class Namespaces:
     def _keep(self, holder: Any, package: str, owner: Any = None) -> bool:
         if id(holder) in self._copies:
             return False
-        self._copies[id(holder)] = _Copy(holder, package, owner)
-        self._holders.append(holder)
+        copy = self._copies[id(holder)] = _Copy(holder, package, owner)
+        if len(self._groups[-1].copies) == GROUP_SIZE:
+            self._groups.append(_Group())
+        self._groups[-1].add(copy)
         return True
 
 
