@@ -71,10 +71,10 @@ class DrawWatch:
     def judged(self, request: Request, responses: Iterator[Response]) -> Iterator[Response]:
         """Yield a run's responses, with `draws_nothing` in its checkpoints and its end while that holds.
 
-        Only the first replicate is judged, since it speaks for all.
+        Only the first replicate is judged, since it speaks for all. A task is never judged.
         """
         has_import_drawn = (request["known"] or {}).get("used")
-        is_judged = request["replicate"] == 0 and not has_import_drawn
+        is_judged = request["task"] is None and request["replicate"] == 0 and not has_import_drawn
         if is_judged and not (self._has_audit_hook or self._is_suspect):
             self._has_audit_hook = True
             sys.addaudithook(self._audit)

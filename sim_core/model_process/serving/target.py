@@ -103,8 +103,6 @@ class Target:
                 run = partial(self.python.execute, request | {"task": None})
                 return iter([Response(done=True, found=first_seeds(run))])
             responses = self.python.execute(request)
-            if self._draws and request["task"] is None:
-                return self._draws.judged(request, responses)
-            return responses
+            return self._draws.judged(request, responses) if self._draws else responses
         command, program = self._commands
         return (command if request["binding"]["kind"] == "command" else program).execute(request)

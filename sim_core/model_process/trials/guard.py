@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from ..libraries import copy
+from ..opened import unnoticed
 from ..protocol import Unusable, is_own_file
 
 CHANGES = {
@@ -79,7 +80,8 @@ def end_protection() -> None:
 
 @cache
 def _guard() -> Guard:
-    guard = Guard()
+    with unnoticed():  # the variables and files that it looks at are no inputs of later runs
+        guard = Guard()
     sys.addaudithook(guard.audit)
     return guard
 

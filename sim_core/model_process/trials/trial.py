@@ -20,6 +20,7 @@ the model changes a file outside its private copy, or starts a program that migh
 from __future__ import annotations
 
 import time
+from contextlib import ExitStack
 from typing import Any
 
 from ..calling.stepping import Stepper
@@ -53,8 +54,15 @@ def try_out(stepper: Stepper, horizon: int) -> Values:
     stepper.reads_dictionaries = True
     stepper.looks_for_end = False
     orders = [_Order(each) for each in stepper.find_collectors()]
-    for order in orders:
-        order.watch(orders)
+    with ExitStack() as hooks:  # with `reimport`, runs may use the same DataCollector class
+        for order in orders:
+            order.watch(orders, hooks)
+        return _first_look(stepper, horizon, orders, running)
+
+
+def _first_look(
+    stepper: Stepper, horizon: int, orders: list[_Order], running: str | None
+) -> Values:
     names: Values = {}
     counts = stepper.report.counts = StateCounts()
     has_states = False
@@ -123,8 +131,8 @@ class _Order:
         self._counted: dict[str, str] = {}
         """The reporters that give Mesa's count of steps, which rises before the model's step()."""
 
-    def watch(self, orders: list[_Order]) -> None:
-        """Look at the reporters of all these orders whenever this one's collector collects."""
+    def watch(self, orders: list[_Order], hooks: ExitStack) -> None:
+        """Look at the reporters of all orders whenever this one's collector collects, until `hooks` close."""
         own = self.collector.collector
         model = self.collector.model
 
@@ -134,7 +142,7 @@ class _Order:
                 self._follows_a_change |= any(o.has_changed() for o in orders if o is not self)
 
         if hasattr(type(own), "collect"):
-            before_call(type(own), "collect", note)
+            hooks.callback(before_call(type(own), "collect", note))
         if "_user_step" in getattr(model, "__dict__", ()):
             before_call(model, "_user_step", self._note_count)
 

@@ -14,7 +14,7 @@ that, but imports the model again, which takes seconds with Mesa. There are two 
 1. The settings `fork`, `process` and `none` win. The last means no isolation at all.
 2. If the model's import has left an obstacle to forks, such as a thread, runs get a new interpreter.
    `model_process/forking.py` looks for these obstacles.
-3. Without forks, a trial gets a new interpreter, because it changes libraries to observe the model.
+3. Without forks, a trial gets a new interpreter, unless it is one of `LIKE_RUNS`.
 4. Otherwise runs get the quicker way.
 
 No test finds every library that rejects these ways. For example, Numba compiles a parallel function with
@@ -34,6 +34,9 @@ from collections.abc import Callable
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_process.messages import Description, Request
 from quorumlab.sim_core.system.machine.operating_system import can_fork
+
+LIKE_RUNS = ("trial", "sample", "end", "short_run", "spell")
+"""The tasks that leave no more in a process than a run does, so that `reimport` can undo them."""
 
 
 def uses_forks(setting: str | None) -> bool:
@@ -64,7 +67,8 @@ class Isolation:
             return "process"
         if self.has_forks or request["binding"]["kind"] in ("command", "program"):
             return "fork"  # for another program, this only says that it may stay alive
-        return "process" if is_trial else "reimport"
+        is_like_a_run = chosen != "none" and request["task"] in LIKE_RUNS
+        return "process" if is_trial and not is_like_a_run else "reimport"
 
     def gives_forks(self, model: Description) -> bool:
         """Return whether the runs of a Python model get forks by default."""

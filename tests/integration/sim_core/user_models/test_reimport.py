@@ -151,6 +151,29 @@ def test_runs_of_a_mesa_model_share_one_import_of_mesa():
     assert len(set(processes_of("walk"))) == 1
 
 
+def test_trial_needs_no_new_interpreter_and_leaves_no_hook_to_the_runs():
+    model = """
+        import inspect, sys, mesa
+        class Counting(mesa.Model):
+            def __init__(self, seed=None):
+                super().__init__(rng=seed)
+                assert "--once" not in sys.orig_argv
+                self.count = 0
+                self.datacollector = mesa.DataCollector({"count": "count"})
+                wrappers = []
+                inspect.unwrap(mesa.DataCollector.collect, stop=wrappers.append)
+                print(len(wrappers))
+            def step(self):
+                self.datacollector.collect(self)
+                self.count += 1
+    """
+    write({"m.py": model})
+    words = ("--model", "m.py:Counting", "simulation.steps=8", "executor=inline")
+    done = ran(*words, *SETTINGS, name="e")
+    assert done.values("count") == [8] * 4  # only a trial finds that the model collects first
+    assert processes_of("e") == ["1\n"] * 4  # the wrapper of `watch_collectors`
+
+
 def test_run_that_crashes_in_the_shared_process_gets_a_new_interpreter():
     model = """
         import os
