@@ -65,13 +65,16 @@ SEEDS = "QUORUMLAB_SEEDS"
 """The variable with the seeds of the run, and the kind of a note on a seed (`../command_seeds.py`)."""
 
 _PREFIX = os.path.dirname(os.path.dirname(os.__file__))
+_OF_MODULES = (os.path.dirname(os.__file__), use.MODEL_PROCESS)
 FOREIGN = (
     "<",
     os.path.dirname(os.__file__),
     # The zipped standard library is in `sys.path`, so `importlib.metadata` tries to open it.
     os.path.join(_PREFIX, "python{}{}.zip".format(*sys.version_info)),
     os.path.join(_PREFIX, "DLLs", ""),  # the compiled part of the standard library on Windows
-    os.path.dirname(os.path.dirname(__file__)),
+    use.MODEL_PROCESS,
+    # `inspect.getmodule` follows the links of all loaded modules. Each run would report those paths.
+    *(os.path.join(os.path.realpath(each), "") for each in _OF_MODULES),
     *(
         os.path.normpath(os.path.expanduser(f"~/{name}matplotlib"))
         for name in (".cache/", ".config/", ".")
