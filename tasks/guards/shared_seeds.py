@@ -72,9 +72,13 @@ class SeedWatch:
         self._session = session
         self._due = ENOUGH_RUNS
 
-    def look(self, n_executed: int) -> None:
-        """Call `expect_own_seeds` if that is due."""
-        if n_executed >= self._due:
+    def look(self, n_executed: int, *, has_own_seeds: bool) -> None:
+        """Call `expect_own_seeds` if that is due.
+
+        `has_own_seeds` says whether an executed run has seeded a generator itself. Otherwise only the
+        reused runs can share a seed, and the first check has seen those.
+        """
+        if n_executed >= self._due and (has_own_seeds or self._due == ENOUGH_RUNS):
             self._due = 2 * n_executed
             expect_own_seeds(self._session, is_complete=False)
 

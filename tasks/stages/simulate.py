@@ -344,7 +344,7 @@ class _Dispatcher:
                         expect_no_misspelt_metric(self._session)
                     if done:
                         first_runs.review(backlog, failed=context.errors, is_idle=False)
-                    self._seeds.look(len(self._executions))
+                    self._seeds.look(len(self._executions), has_own_seeds=context.has_own_seeds)
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(backlog, errors)

@@ -53,6 +53,8 @@ class BatchContext:
         self.failures = failures or Failures(session)
         self.steps = 0
         """The number of committed steps."""
+        self.has_own_seeds = False
+        """Whether a run has given a seed of its own to a generator; see `SeedWatch`."""
         self.errors: dict[str, str] = {}
         """The error message of each failed run, by run key."""
         self.deliverable: deque[tuple[str, int, int]] = deque()

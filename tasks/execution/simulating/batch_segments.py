@@ -126,6 +126,8 @@ class BatchSegments:
             self._context.pace.add(
                 spec.point, resources.wall_seconds - resources.start_seconds, n_steps
             )
+        if "own_seeds" in segment.details:
+            self._context.has_own_seeds = True
         if segment.is_last:
             self._context.workload.end(spec, self._index, is_finished=True)
             segment = self._with_refusal_warnings(segment, spec)
