@@ -134,9 +134,12 @@ def table_hash(table: pa.Table) -> str:
 
 
 def _parts(values: pa.Array) -> Iterator[Any]:
-    yield _bytes(values.is_valid())
     kind = values.type
-    values = values.drop_null()
+    if values.null_count:
+        yield _bytes(values.is_valid())
+        values = values.drop_null()
+    else:
+        yield b"\1" * len(values)
     if not len(values):
         return
     if pa.types.is_list(kind):

@@ -87,7 +87,7 @@ def encode_values(values: Sequence[float]) -> str:
     '[12,0.1,null,"-Infinity"]'
     """
     text = msgspec.json.encode(values)
-    if b"null" in text:
+    if b"null" in text and not WORDS.keys().isdisjoint(values):
         text = msgspec.json.encode([WORDS.get(value, value) for value in values])
     return text.replace(b".0,", b",").replace(b".0]", b"]").decode()
 

@@ -127,7 +127,7 @@ class ExternalRun(SeparateProcess):
         """The step at which the next `Progress` begins, and the step up to which the engine has them."""
         self._warm_up = SharedWarmUp(settings, self._loaded)
         is_refused = self._saved.is_borrowed and self._warm_up.obstacle is not None
-        if is_refused or not has_same_inputs(self._saved, self._loaded):
+        if is_refused or (self._saved.step and not has_same_inputs(self._saved, self._loaded)):
             self._saved = Saved()
             self._first = 0
         self._step = self._saved.step
