@@ -14,7 +14,7 @@ class Cell:
     """The value or formula of each factor, and `part`."""
     parameters: dict
     runs: tuple
-    """For each seed, the results by name, or None if the run has failed. A series is a list."""
+    """For each seed, the results by name, or None if the run has failed or lacks the row. A series is a list."""
 
     def key(self, names):
         return tuple(self.values[name] for name in names)
@@ -45,6 +45,8 @@ def factors_of(cells):
 
 
 def _run(model, parameters, seed, study):
+    if (parameters, seed) in study.lacking:
+        return None
     try:
         made = model(**parameters, seed=seed)
     except ValueError:

@@ -123,7 +123,7 @@ def table({parameters}, seed=0):
     rows = [dict(zip(within, values)) for values in itertools.product(*within.values())]
     for row in rows:
         row.update(model(**dict({point}, **row), seed=seed))
-    return rows
+    return [row for row in rows if (dict({point}, **{{k: row[k] for k in within}}), seed) not in {lacking!r}]
 """
 
 
@@ -142,6 +142,7 @@ def source_of(study):
     template += TABLE if study.within else ""
     return common + template.format(
         within=study.within,
+        lacking=study.lacking,
         parameters=", ".join(f"{name}={value!r}" for name, value in study.defaults.items()),
         point="dict(" + ", ".join(f"{name}={name}" for name in study.defaults) + ")",
         body=BODIES.get(study.shape),

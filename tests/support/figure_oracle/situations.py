@@ -64,6 +64,10 @@ def situations_of(study, expected):
             "other sweeps left out": layout.n_left_out > 0 and bool(curves),
             "gap": form == "line" and any(curve.rows["value"].isna().any() for curve in curves),
             "single runs": expected.needs_runs,
+            "rows that a run lacks": bool(curves)
+            and any(
+                cell.parameters == point for cell in layout.cells for point, _ in study.lacking
+            ),
         }
     )
 

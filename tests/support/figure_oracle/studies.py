@@ -53,6 +53,15 @@ class Study:
         names = rng.sample(list(grid), rng.randrange(len(grid)))
         return {name: grid[name] for name in names}
 
+    @property
+    def lacking(self):
+        """Pairs of a point's settings and the seed whose run returns no row for it."""
+        rng = random.Random(f"lacking {self.seed}")
+        if not self.within or len(self.seeds) == 1 or rng.random() < 0.3:
+            return ()
+        points = _distinct_points(self.parts, self.defaults)
+        return tuple((point, rng.choice(self.seeds)) for point in rng.sample(points[1:], 2))
+
     def overrides(self):
         """Return the parts as `quorumlab.run` takes them."""
         return {
@@ -69,7 +78,8 @@ class Study:
             f"{self.shape} of length {self.length}, parts {self.parts}, defaults {self.defaults}, "
             f"seeds {self.seeds}, failing {self.failing}, missing {self.missing}, "
             f"bands {self.has_bands}, samples {self.has_samples}, "
-            f"outcomes {self.outcomes}, titles {self.titles}, within {list(self.within)}"
+            f"outcomes {self.outcomes}, titles {self.titles}, within {list(self.within)}, "
+            f"lacking {self.lacking}"
         )
 
 

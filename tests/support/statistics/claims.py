@@ -11,6 +11,8 @@ around a base, or a grid with gaps. Only those points count. A claim must hold o
 values of its region, and no shorter line may contradict it. An answer has *missed* a factor if it is silent on a line that changes by ten times
 the noise.
 
+`within.py` checks studies whose runs return some of the factors as rows.
+
 The checks share no code with the analysis. They look at *lines*: the true values along one factor,
 with all others fixed. A claim that does not say "on average" must hold on every line of its region.
 A deviation counts from a tenth of the line's change on (`SLACK`), whatever the noise is.
@@ -191,10 +193,13 @@ def _formula(rng, family, units):
 
 def faults(surface):
     """Return the kinds of false claim in the answer, the number of its claims, and its text."""
-    report = report_of(surface.runs)
+    return faults_of_report(surface, report_of(surface.runs))
+
+
+def faults_of_report(surface, report):
     if report.sweep is None:
         return ["missed"] if _strong_factors(surface) else [], [], "no layout"
-    (response,) = report.sweep.responses
+    (response,) = (each for each in report.sweep.responses if each.metric == "y")
     found = description_of(report.sweep, response)
     claims = [claim for own in found.claims.values() for claim in own]
     false = [fault for claim in claims for fault in _faults_of(surface, claim)]
