@@ -171,7 +171,7 @@ def publish_experiment(
         for point in points:
             current_parent = first_parent or complete[point.digest].data.tags.get(PARENT)
             if current_parent != ids[WHOLE]:
-                client.set_tag(ids[point.subject], PARENT, ids[WHOLE])
+                _set_parent(client, ids[point.subject], ids[WHOLE])
         replaceable.sort(key=lambda run: run.data.tags.get(SUBJECT) == WHOLE)  # children go first
         for old, successor in _successors(replaceable, contents, ids):
             _retire(target, old, successor)
@@ -203,6 +203,13 @@ def _open_parent(target: Target, whole: Content) -> Run:
     return run
 
 
+def _set_parent(client: MlflowClient, run: str, parent: str) -> None:
+    """Nest a run in another. Unlike `set_tag`, a batch is written directly if there are many runs."""
+    from mlflow.entities import RunTag
+
+    client.log_batch(run, tags=[RunTag(PARENT, parent)])
+
+
 def _unique(runs: Sequence[Run]) -> list[Run]:
     return list({run.info.run_id: run for run in runs}.values())
 
@@ -224,7 +231,7 @@ def _provide(
     run = str(unchanged_run.info.run_id)
     tags = unchanged_run.data.tags
     if parent and tags.get(PARENT) != parent:
-        target.client.set_tag(run, PARENT, parent)
+        _set_parent(target.client, run, parent)
     if LACKS_FILES in tags and _upload(target, unchanged_run.info, content.texts(), content.folder):
         target.client.delete_tag(run, LACKS_FILES)
     return run

@@ -14,8 +14,12 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
+from itertools import accumulate
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypeGuard
+
+import numpy as np
+from numpy.typing import NDArray
 
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -362,28 +366,50 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
     }
 
 
-@dataclass(frozen=True)
 class _Tables:
-    """The rows of runs.parquet, grouped by point and computed on first use."""
+    """The rows of runs.parquet as CSV, grouped by point and computed on first use.
 
-    records: Sequence[RunRecord]
+    Selecting a point's few rows takes pandas longer than formatting them. Rows are therefore
+    formatted in blocks, which serve one point after the other.
+    """
+
+    def __init__(self, records: Sequence[RunRecord]) -> None:
+        self._records = records
+        self._block_number: int | None = None
+        self._head = ""
+        self._lines: list[str] = []
 
     @cached_property
     def _table(self) -> pd.DataFrame:
-        return Frame(self.records).table()
+        return Frame(self._records).table()
 
     @cached_property
     def _rows(self) -> Mapping[Any, Any]:
         return self._table.groupby("label", sort=False).indices
 
+    @cached_property
+    def _order(self) -> NDArray[np.intp]:
+        """The table's rows, point by point."""
+        return np.concatenate(list(self._rows.values()))
+
+    @cached_property
+    def _starts(self) -> dict[Any, int]:
+        """Where each point begins in `_order`."""
+        starts = accumulate(map(len, self._rows.values()), initial=0)
+        return dict(zip(self._rows, starts, strict=False))
+
+    def _line(self, place: int) -> str:
+        number, offset = divmod(place, LINES_AT_ONCE)
+        if number != self._block_number:
+            block = self._table.take(self._order[place - offset :][:LINES_AT_ONCE])
+            self._head, *self._lines = csv_lines({str(n): block[n].tolist() for n in block})
+            self._block_number = number
+        return self._lines[offset]
+
     def texts(self, label: str) -> dict[str, str]:
-        rows = self._rows[label]
-        parts = list[str]()
-        for first in range(0, len(rows), LINES_AT_ONCE):
-            part = self._table.take(rows[first : first + LINES_AT_ONCE])
-            head, *lines = csv_lines({str(name): part[name].tolist() for name in part})
-            parts.append("".join(lines if parts else [head, *lines]))
-        return {"replicates.csv": "".join(parts)}
+        start = self._starts[label]
+        lines = "".join(map(self._line, range(start, start + len(self._rows[label]))))
+        return {"replicates.csv": self._head + lines}
 
 
 @dataclass(frozen=True)

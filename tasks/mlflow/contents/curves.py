@@ -71,6 +71,8 @@ def step_curves(
     """
     meanings = meanings_of(runs)
     aligned = AlignedRuns(steps_of, runs, meanings.main)
+    if aligned.n_steps <= 1:
+        return {}
     subjects: Iterator[tuple[Subject, dict[str, ShortCurve]]]
     if of_points:
         subjects = curves_of_points(aligned, rows)

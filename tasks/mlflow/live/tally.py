@@ -11,6 +11,7 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.results.means.survivors import LOST
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.records.units import UNITS, common_units
@@ -66,6 +67,8 @@ class Tally:
         """The points for the next `read` to return. They are kept if a read fails halfway."""
         self._metrics: dict[str, None] = {}
         self._meanings = Meanings()
+        self._experiment: Experiment | None = None
+        """It is slow to read with many points, so it is read again only if a round has added some."""
         self._with_units: dict[str, RunRow] = {}
         """The first run with each set of units, used to keep the unit of each mean constant."""
 
@@ -126,7 +129,10 @@ class Tally:
     def _records(self, rows: Sequence[RunRow]) -> Sequence[RunRecord]:
         if not rows:
             return []
-        experiment = find_experiment(self.ledger, self.name)
+        experiment = self._experiment
+        if experiment is None or any(row.point >= len(experiment.points) for row in rows):
+            experiment = find_experiment(self.ledger, self.name)
+            self._experiment = experiment
         for row in rows:
             if row.has_result:
                 self._with_units.setdefault(repr(row.details.get(UNITS)), row)
