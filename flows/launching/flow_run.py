@@ -105,7 +105,9 @@ class PrefectOrchestrator(Orchestrator):
     def show_progress(self, done_steps: int, total_steps: int) -> None:
         """Update the progress bar of the flow run."""
         if self._progress is None:
-            self._progress = ProgressArtifact(total_steps, self.log, self._pages.get(REPORT, ""))
+            self._progress = ProgressArtifact(
+                total_steps, self.log, self._pages.get(REPORT, ""), has_pages=not is_temporary()
+            )
         self._progress.show(done_steps, total_steps)
 
     def show_activity(self, activity: Activity, n_failed: int) -> None:
@@ -173,6 +175,7 @@ def _call_flow(work: FlowWork) -> None:
         name=FLOW,
         flow_run_name=work.name,
         persist_result=False,
+        validate_parameters=False,
     )
     def recorded(name: str, config: dict[str, Any], points: list[Any]) -> None:
         del name, config, points

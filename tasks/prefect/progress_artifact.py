@@ -19,6 +19,8 @@ from quorumlab.tasks.prefect.answer_artifact import PROGRESS
 
 LOG = BothLoggers("quorumlab")
 UPDATE_SECONDS = 3.0
+UNWATCHED_SECONDS = 60.0
+"""Replaces `UPDATE_SECONDS` for a temporary server, whose records users see only later."""
 CLOSE_SECONDS = 5.0
 MAX_EXECUTING = 20
 MIN_LINE_SECONDS = 10.0
@@ -30,8 +32,18 @@ MAX_LINE_SECONDS = 600.0
 class ProgressArtifact:
     """A progress bar in Prefect's UI, updated every few seconds by a thread."""
 
-    def __init__(self, total_steps: int, log: Log = LOG, live: str = "") -> None:
-        """`live` is the URL of the results so far, if there is one."""
+    def __init__(
+        self, total_steps: int, log: Log = LOG, live: str = "", *, has_pages: bool = True
+    ) -> None:
+        """Start the thread.
+
+        Args:
+            total_steps: The number of steps at which the bar is full.
+            log: Gets a line now and then.
+            live: The URL of the results so far, if there is one.
+            has_pages: Whether the server has a UI, in which a user may be watching.
+        """
+        self._update_seconds = UPDATE_SECONDS if has_pages else UNWATCHED_SECONDS
         self._live = live
         self._total = max(total_steps, 1)
         self._log = log
@@ -96,4 +108,4 @@ class ProgressArtifact:
                 if not self._closed.is_set():
                     raise
             shown = percent, text
-            self._closed.wait(UPDATE_SECONDS)
+            self._closed.wait(self._update_seconds)

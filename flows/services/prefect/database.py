@@ -90,10 +90,23 @@ def note_migration(database: Path) -> None:
         LOG.info("the next server checks the schema of its database again: %s", error)
 
 
+def may_have_automations(database: Path) -> bool:
+    """Return False if a SQLite file is known to hold no automation."""
+    try:
+        with closing(_connect(database)) as connection:
+            return connection.execute("SELECT 1 FROM automation").fetchone() is not None
+    except sqlite3.Error:  # the server creates the file, or reports what is wrong with it
+        return True
+
+
+def _connect(database: Path) -> sqlite3.Connection:
+    return sqlite3.connect(f"{sqlite_uri(database)}?mode=rw", uri=True)
+
+
 def _newest_revision_file() -> Path:
     return kept_template("prefect").with_suffix(".revision")
 
 
 def _revision_of(database: Path) -> str:
-    with closing(sqlite3.connect(f"{sqlite_uri(database)}?mode=rw", uri=True)) as connection:
+    with closing(_connect(database)) as connection:
         return repr(connection.execute("SELECT version_num FROM alembic_version").fetchall())

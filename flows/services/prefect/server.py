@@ -38,6 +38,7 @@ from quorumlab.flows.services.prefect.database import (
     database_of,
     file_of,
     is_migrated,
+    may_have_automations,
     note_migration,
     prepare_database,
 )
@@ -79,6 +80,12 @@ WITHOUT_UPKEEP = {
 }
 """Turns off the monitoring of workers and deployed runs. Prefect turns it off in its own temporary
 server too."""
+IN_BATCHES = {
+    "PREFECT_SERVER_SERVICES_TASK_RUN_RECORDER_BATCH_SIZE": "100",
+    "PREFECT_SERVER_SERVICES_EVENT_PERSISTER_BATCH_SIZE": "100",
+}
+"""By default, each state of a task gets a transaction of its own, so that the UI shows it at once. An
+incomplete batch is written after five seconds, and when the server stops."""
 FOR_ONE_COMMAND = {
     "PREFECT_SERVER_SERVICES_SCHEDULER_ENABLED": "false",
     "PREFECT_SERVER_SERVICES_LATE_RUNS_ENABLED": "false",
@@ -119,7 +126,7 @@ class TemporaryServer(ChildProcess):
         self._is_new = False
         self._migrates = False
         required = access_settings(port, self.password) | {DATABASE_URL: self.database}
-        defaults = SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP
+        defaults = SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP | IN_BATCHES
         # The user's environment variables may override the defaults, but not the password or the
         # database.
         environment = defaults | os.environ | FOR_ONE_COMMAND | required
@@ -134,8 +141,12 @@ class TemporaryServer(ChildProcess):
         self.is_open = True
         self._is_new = file is not None and not file.exists()
         self._migrates = file is None or not is_migrated(file)
+        settings = {"server.database.migrate_on_start": self._migrates}
+        if file is not None and not may_have_automations(file):
+            # Their services would build a second application, and look at every event.
+            settings["server.services.triggers.enabled"] = False
         with suppress(OSError):  # `await_answer` reports why the server has ended
-            self.connection.send(self._migrates)
+            self.connection.send(settings)
 
     def await_answer(self) -> str | None:
         """Wait until the server answers. If it never does, return the reason for the failure."""
@@ -177,9 +188,14 @@ _own: list[TemporaryServer] = []
 """The temporary server of this process, if it has one."""
 
 
+def has_lasting_server(workspace: Path) -> bool:
+    """Return whether PREFECT_API_URL names a server, or that of `quorumlab up` is running."""
+    return bool(os.environ.get("PREFECT_API_URL") or address_of(workspace, PREFECT))
+
+
 def build_server(workspace: Path) -> None:
     """Start the temporary server's process if the workspace needs one. Nothing is written."""
-    if not (_own or os.environ.get("PREFECT_API_URL") or address_of(workspace, PREFECT)):
+    if not (_own or has_lasting_server(workspace)):
         _own.append(TemporaryServer(database_of(workspace)))
 
 

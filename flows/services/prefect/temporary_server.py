@@ -1,7 +1,7 @@
 """The process of a temporary Prefect server.
 
 The process immediately builds Prefect's application, which takes seconds and writes nothing. When
-the quorumlab command that started the process sends a message, the process opens the database and
+the quorumlab command that started the process sends the last settings, the process opens the database and
 the port. It exits when that command ends.
 
 Building the application takes as long as the short test of the user's model, so the build starts
@@ -39,11 +39,11 @@ def main() -> None:
     application = create_app(final=True)
     gc.freeze()
     try:
-        must_migrate = command.recv()
+        settings = command.recv()
     except EOFError:  # the command ended because its settings are invalid
         return
     threading.Thread(target=_terminate_on_disconnect, args=[command], daemon=True).start()
-    with temporary_settings({"server.database.migrate_on_start": must_migrate}):
+    with temporary_settings(settings):
         uvicorn.run(application, host=host, port=int(port), log_level="warning")
 
 
