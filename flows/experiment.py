@@ -105,10 +105,12 @@ def run_named(
         if not named.is_complete:  # or the answer, which follows at once, has the same warnings
             for doubt in early_title_doubts(config, plan):
                 session.warn(str(doubt))
-        if config.figure_functions and config.output.plots:
+        has_functions = bool(config.figure_functions and config.output.plots)
+        if has_functions:
             FUNCTIONS.start()
+        has_news = has_functions or _has_other_settings(session, named)
         with LiveUpdates(session) as live, _running(session, plan):
-            with session.telemetry.sampling(), live.sending() as watched:
+            with session.telemetry.sampling(), live.sending(has_news=has_news) as watched:
                 effort = stages.run(simulate, watched, plan, stages)
             if has_lost_results(session.ledger, plan.name):
                 live.kill()
@@ -120,6 +122,12 @@ def run_named(
             advice = _debug_advice(session, outcome), way_back(session.ledger, session.experiment())
             raise RunFailed("\n".join(filter(None, [_why_unfinished(outcome), *advice])))
     return outcome
+
+
+def _has_other_settings(session: Session, named: NamedPlan) -> bool:
+    """Return whether a registered experiment is new, or had other settings before this command."""
+    existing = named.use.existing if named.use else None
+    return existing is None or existing.config != session.experiment().config
 
 
 def _debug_advice(session: Session, outcome: Outcome) -> str:

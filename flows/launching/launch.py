@@ -18,7 +18,8 @@ leaves nothing behind.
 For example, suppose that a user repeats a command, and all of its runs already have results. Step 4
 finds the stored experiment and marks the plan as complete, which skips the checks that are needed
 only for new runs. Step 5 then finds nothing to simulate, starts no executor, and shows the answer
-from the ledger.
+from the ledger. No Prefect server is started for that. The command is a flow run only if a server
+is running anyway, whose pages would otherwise keep the earlier answer.
 """
 
 from __future__ import annotations
@@ -40,12 +41,17 @@ from quorumlab.flows.environment import (
 )
 from quorumlab.flows.experiment import report_experiment, run_named
 from quorumlab.flows.launching.earlier_release import for_this_release
-from quorumlab.flows.launching.head_start import DECISIVE, start_services
+from quorumlab.flows.launching.head_start import (
+    anticipate,
+    has_anticipated,
+    note_finished,
+    start_services,
+)
+from quorumlab.flows.launching.work_left import has_all_results, may_simulate
 from quorumlab.flows.services.mlflow_pages import store_passed_over
-from quorumlab.flows.services.prefect.server import begin_server, use_server
+from quorumlab.flows.services.prefect.server import begin_server, has_lasting_server, use_server
 from quorumlab.flows.slurm.job_choice import is_for_slurm
 from quorumlab.flows.stored.failed_extension import ExtensionFailed
-from quorumlab.flows.stored.lost_tables import runs_with_lost_tables
 from quorumlab.flows.stored.runs_check import (
     Say,
     expect_same_variables,
@@ -55,23 +61,17 @@ from quorumlab.flows.stored.runs_check import (
 )
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
-from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
-from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs, keys_in_parts
-from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.binder import binder_of
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
-from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.operating_system import expect_unix
-from quorumlab.tasks.execution.scheduling.single_runs import first_runs_of, may_run_once
 from quorumlab.tasks.guards.shared_seeds import expect_own_seeds_ahead
 from quorumlab.tasks.history.generated_names import name_apart
-from quorumlab.tasks.history.name_use import Way
-from quorumlab.tasks.history.stored_replicates import has_run_once
 from quorumlab.tasks.mlflow.published.groups import expect_callers_place
 from quorumlab.tasks.mlflow.store.client import tracking_address
 from quorumlab.tasks.monitoring.exporters import expect_trace_exporter
@@ -162,7 +162,7 @@ def _checked_plan(
         if not (may_ask and agrees(error.problem, KEEP_OLD)):
             raise
         named = name_plan(keeping_old(config), points, plan, name)
-    if _has_all_results(named):
+    if has_all_results(named):
         return replace(named, is_complete=True)
     expect_same_variables(named)
     binder = binder_of(load_model(config.model), config.workspace, named.name)
@@ -180,25 +180,6 @@ def keeping_old(config: ExperimentConfig) -> ExperimentConfig:
     """Return a configuration with `experiment.keep_old=true`."""
     section = config.experiment.model_copy(update={"keep_old": True})
     return config.model_copy(update={"experiment": section})
-
-
-def _has_all_results(named: NamedPlan) -> bool:
-    """Return whether nothing is left to simulate, in which case the model is not needed."""
-    use = named.use
-    plan = named.plan
-    if use is None or use.existing is None or use.way != Way.SAME:
-        return False
-    if use.existing.state not in ENDED and method_of(named.config).traits.is_adaptive:
-        return False  # the method may ask for a further round
-    with opened(named.config.workspace) as (_, ledger):
-        if may_run_once(named.config, plan) and has_run_once(ledger, use.existing):
-            plan = first_runs_of(plan)
-        if count_runs(ledger, plan.name, HAS_RESULT) < (plan.n_in_all or len(plan.runs)):
-            return False
-        if runs_with_lost_tables(ledger, plan.name):
-            return False
-        finished = {key for keys in keys_in_parts(ledger, plan.name, HAS_RESULT) for key in keys}
-    return all(key in finished for key in plan.runs.run_keys())
 
 
 def launch_study(
@@ -229,7 +210,8 @@ def launch_study(
     Raises:
         UserError: the study is invalid. This is raised before anything is started or written.
     """
-    start_services(config.model_dump(include={*DECISIVE}))
+    if not has_anticipated():
+        anticipate(config.model_dump())
     with TemporaryFolder() as tables:
         os.environ[TABLES_FOLDER] = str(tables)  # workers inherit the variable
         with accepting_snapshot() if is_for_slurm(config) else nullcontext():
@@ -257,6 +239,7 @@ def launch_study(
             _run_here(replace(named, config=config, as_submitted=as_submitted or {}), terminal)
         except RunFailed as error:
             return error.name if isinstance(error, ExtensionFailed) else named.name, error
+    note_finished()
     return named.name, None
 
 
@@ -279,8 +262,12 @@ def _follow(job: Job, terminal: Terminal, *, waits: bool) -> tuple[str, RunFaile
 
 def _run_here(named: NamedPlan, terminal: Terminal) -> None:
     config = named.config
-    is_flow = config.orchestrator.kind == "prefect"
     prepare_environment(config.workspace)  # before Prefect, Ray and MLflow are imported
+    is_flow = config.orchestrator.kind == "prefect"
+    if is_flow and may_simulate(named):
+        start_services(config.model_dump(include={"workspace", "validation"}))
+    elif is_flow:
+        is_flow = is_in_flow() or has_lasting_server(config.workspace)
     if is_flow and not is_in_flow():
         begin_server(config.workspace)
         with terminal.console.status("starting Prefect"):

@@ -10,7 +10,8 @@ from pathlib import Path
 
 from rich.markup import escape
 
-from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.environment import is_in_flow, workspace_folder
+from quorumlab.flows.services.experiment_pages import prefect_pages
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect.server import is_temporary
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
@@ -123,7 +124,9 @@ def places_of_results(outcome: Outcome, session: Session, link: Callable[[str], 
             with suppress(ServiceUnavailable):
                 links = mlflow_links(session.folder.name, workspace)
                 pages["MLflow"] = links.get(ALL_POINTS, pages["MLflow"])
-    if session.config.orchestrator.kind == "prefect":
+    if session.config.orchestrator.kind == "prefect" and not is_in_flow():
+        pages["Prefect"] = prefect_pages(workspace)
+    elif session.config.orchestrator.kind == "prefect":
         from prefect.runtime import flow_run
         from prefect.settings import get_current_settings
 

@@ -21,6 +21,7 @@ from quorumlab.tasks.mlflow.job import Published, Written, job_of
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.mlflow.store.client import patiently
+from quorumlab.tasks.mlflow.store.database import DATABASE
 from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.report.files.result_folder import VERDICT
 from quorumlab.tasks.session import Session
@@ -67,7 +68,7 @@ def publish(
         # Another command is extending the experiment or repeating a run, and will publish.
         return outcome
     # The calling program starts a new MLflow run each time, so the results must be published again.
-    again = again or session.config.tracking.kind == "mlflow_caller"
+    again = again or session.config.tracking.kind == "mlflow_caller" or _has_lost_store(session)
     if not (again or publisher) and made.are_current() and all(r.stored.published for r in ended):
         run_ids = {r.label: r.stored.mlflow_run_id for r in ended if r.stored.mlflow_run_id}
         return replace(outcome, publication=Publication(run_ids))
@@ -85,6 +86,11 @@ def publish(
         session.warn(str(error))
         return outcome
     return replace(outcome, publication=Publication(runs))
+
+
+def _has_lost_store(session: Session) -> bool:
+    is_local = session.config.tracking.kind == "mlflow_local"
+    return is_local and not (session.workspace.folder / DATABASE).exists()
 
 
 def _restore_verdict(session: Session) -> None:

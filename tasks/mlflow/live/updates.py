@@ -125,8 +125,12 @@ class LiveUpdates:
             Path(self._reminder.name).unlink(missing_ok=True)
 
     @contextmanager
-    def sending(self) -> Iterator[Session]:
-        """Send updates during the block. Yield the session to simulate with."""
+    def sending(self, *, has_news: bool = False) -> Iterator[Session]:
+        """Send updates during the block. Yield the session to simulate with.
+
+        Args:
+            has_news: Whether there will be something to publish even if nothing is simulated.
+        """
         session = self._session
         if session.config.tracking.kind == "off":
             yield session
@@ -137,7 +141,7 @@ class LiveUpdates:
             yield replace(session, listener=cast("ProgressListener", changes))
             runs_in_driver = session.config.executor.runs_in_driver
             saves_time = fork_server() is not None or changes.n_points >= MANY_POINTS
-            if changes.has_simulated and saves_time and not runs_in_driver:
+            if (changes.has_simulated or has_news) and saves_time and not runs_in_driver:
                 try:
                     self._start()
                 except OSError as error:

@@ -110,7 +110,7 @@ def run(
             f"run has no option {option}. Write settings as KEY=VALUE, such as "
             "comparison.metrics=[NAME]. quorumlab run --help lists the options"
         )
-    from quorumlab.flows.launching.head_start import import_shared_libraries, start_services
+    from quorumlab.flows.launching.head_start import anticipate, import_shared_libraries
 
     if not dry_run:
         import_shared_libraries()
@@ -120,7 +120,7 @@ def run(
 
     def compose(words: Sequence[str] = overrides) -> Any:
         config, points = compose_experiment(
-            words, config_name=config_name, multirun=multirun, preview=start_services
+            words, config_name=config_name, multirun=multirun, preview=anticipate
         )
         warn_of_other_model(config, words)
         return config, points
