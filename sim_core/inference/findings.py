@@ -48,8 +48,8 @@ class Outcomes:
 
     @property
     def have_last_values(self) -> bool:
-        """Whether any outcome is the last value of a series."""
-        return any(column.is_last_step for column in self.columns.values())
+        """Whether any outcome that gets sentences is the last value of a series."""
+        return any(column.is_last_step and column.is_told for column in self.columns.values())
 
     @property
     def are_at_last_step(self) -> bool:

@@ -139,6 +139,7 @@ def test_sentence_and_table_are_about_the_slice_of_the_figure(trial):
     means = runs.query("size == 3").groupby("dose")["gain"].mean()
     assert [means[0], means[2]] == quoted("where size is 3, gain falls with dose", said)
     assert "gain rises" not in said
+    assert "last step" not in said  # only `sizes` has several values, and it gets no sentence
     assert "Where size is 3: means" in printed
 
 
