@@ -10,7 +10,14 @@ from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.answers.statements import Clause, Statement, preceded, separated, text_of
+from quorumlab.sim_core.answers.statements import (
+    Answer,
+    Clause,
+    Statement,
+    preceded,
+    separated,
+    text_of,
+)
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.thresholds.crossings import Crossing
 from quorumlab.sim_core.inference.thresholds.found import ANALYSIS, Boundary, Line
@@ -20,16 +27,15 @@ from quorumlab.sim_core.text.messages import counted, joined
 
 MAX_IN_A_SENTENCE = 4
 """More lines than this get a summary and a table."""
+VERBS = {True: "rises above", False: "falls below"}
+"""By whether a crossing is rising."""
 COLUMNS = ("name", "value", "low", "high")
+LEGEND = "After a threshold, brackets give its 95 % interval."
 METHOD = (
     "The 95 % interval of a threshold reaches from the last value at which the mean was "
     "significantly on one side to the first at which it was significantly on the other, and assumes "
     "no shape of the curve. The threshold itself is interpolated between the means in that interval, "
     "after pooling neighbours that are out of order (centred isotonic regression)."
-)
-SEARCH = (
-    "Points and replicates were added near each threshold to narrow its interval. All other "
-    "results use only the planned runs."
 )
 
 
@@ -38,13 +44,15 @@ def with_boundaries(found: Findings, boundaries: Sequence[Boundary]) -> Findings
     statements = tuple(map(statement_of, boundaries))
     long = [each for each in boundaries if len(each.lines) > MAX_IN_A_SENTENCE]
     searched = [each for each in boundaries if each.asked.half_width is not None]
+    has_intervals = any(line.crossings for each in boundaries for line in each.lines)
+    answer = _with_legend(found.answer) if has_intervals else found.answer
     return replace(
         found,
-        answer=replace(found.answer, statements=(*statements, *found.answer.statements)),
+        answer=replace(answer, statements=(*statements, *answer.statements)),
         short_answer=(*statements, *found.headline[:1]),
         tables=lambda names: [*(_table(each, names) for each in boundaries), *found.tables(names)],
         short_tables=lambda names: [*found.overview(names), *(_table(b, names) for b in long)],
-        methods=[*found.methods, METHOD, *([SEARCH] if searched else [])],
+        methods=[*found.methods, METHOD, *([_on_search(searched)] if searched else [])],
         metrics={**found.metrics, **dict(pair for b in boundaries for pair in _metrics(b))},
         analyses={**found.analyses, ANALYSIS: tuple(boundaries)},
         remarks=[*found.remarks, *map(_on_runs, searched)],
@@ -120,6 +128,12 @@ def rows_of(boundaries: Sequence[Boundary]) -> tuple[list[str], list[dict[str, A
     return [COLUMNS[0], *heads.values(), *COLUMNS[1:]], rows
 
 
+def _with_legend(answer: Answer) -> Answer:
+    legend = f"{answer.legend} {LEGEND}".strip()
+    notes = [legend if note == answer.legend else note for note in answer.notes]
+    return replace(answer, legend=legend, notes=tuple(dict.fromkeys([*notes, legend])))
+
+
 def _numbers(crossing: Crossing) -> list[str]:
     """Return the value, low and high, with enough digits. The ends are rounded outwards."""
     size = min([crossing.high - crossing.low, *filter(None, [abs(crossing.value)])])
@@ -154,11 +168,10 @@ def _finding(boundary: Boundary, line: Line) -> str:
     if not line.crossings:
         return _side(boundary, line)
     first, *later = line.crossings
-    verbs = {True: "rises above", False: "falls below"}
     parts = [
-        f"{verbs[first.is_rising]} {_target(boundary)} at {boundary.x_name} {with_interval(first)}"
+        f"{VERBS[first.is_rising]} {_target(boundary)} at {boundary.x_name} {with_interval(first)}"
     ]
-    parts += [f"{verbs[each.is_rising]} it at {with_interval(each)}" for each in later]
+    parts += [f"{VERBS[each.is_rising]} it at {with_interval(each)}" for each in later]
     return joined(parts)
 
 
@@ -182,7 +195,7 @@ def _side(boundary: Boundary, line: Line) -> str:
 
 def _summary(boundary: Boundary) -> str:
     found = [(crossing, line) for line in boundary.lines for crossing in line.crossings]
-    n_without = sum(not line.crossings for line in boundary.lines)
+    n_with = sum(bool(line.crossings) for line in boundary.lines)
     names = joined(factor.short_name for factor in boundary.others)
     noun = "combinations" if boundary.others[1:] else "values"
     of_all = f"of the {len(boundary.lines)} {noun} of {names}"
@@ -192,9 +205,16 @@ def _summary(boundary: Boundary) -> str:
         with_interval(crossing) + where_of(boundary, line)
         for crossing, line in (end(found, key=lambda pair: pair[0]) for end in (min, max))
     )
-    places = f"{lowest}, up to {highest}" if found[1:] else lowest
-    rest = f", and not clearly for {n_without} {of_all}" if n_without else ""
-    return f"{_subject(boundary)} passes {_target(boundary)} at {boundary.x_name} {places}{rest}"
+    places = f"at {boundary.x_name} {lowest}"
+    if found[1:]:
+        places = f"first {places}, and last at {highest}"
+    verb, *other_verbs = {VERBS[crossing.is_rising] for crossing, _ in found}
+    verb = "passes" if other_verbs else verb
+    if n_with == len(boundary.lines):
+        return f"{_subject(boundary)} {verb} {_target(boundary)} for each {of_all}: {places}"
+    return (
+        f"{_subject(boundary)} clearly {verb} {_target(boundary)} for {n_with} {of_all}: {places}"
+    )
 
 
 def _cautions(boundary: Boundary) -> Iterator[str]:
@@ -228,8 +248,20 @@ def _cautions(boundary: Boundary) -> Iterator[str]:
 
 
 def _on_runs(boundary: Boundary) -> str:
+    return f"the search for the threshold {boundary.name} took {_added(boundary)}"
+
+
+def _on_search(searched: Sequence[Boundary]) -> str:
+    runs = joined(f"{_added(each)} for {each.name}" for each in searched)
+    return (
+        f"Points and replicates were added near each threshold to narrow its interval ({runs}). All "
+        "other results use only the planned runs."
+    )
+
+
+def _added(boundary: Boundary) -> str:
     n_added = sum(line.search.n_added for line in boundary.lines) * max(1, len(boundary.rivals))
-    return f"the search for the threshold {boundary.name} took {counted(n_added, 'further run')}"
+    return counted(n_added, "further run")
 
 
 def _table(boundary: Boundary, names: Names) -> ReportTable:

@@ -74,7 +74,10 @@ def _on_threshold(table: FigureTable) -> list[str]:
         levels = sorted({mark.level for mark in table.crossings if mark.level is not None})
         places = [f"the mean passes {_joined(f'{level:g}' for level in levels)}"] if levels else []
         places += ["two curves cross"] if "dotted lines" in marks else []
-        return [f"{_joined(marks)} mark where {' and where '.join(places)}, with 95 % intervals"]
+        notes = [f"{_joined(marks)} mark where {' and where '.join(places)}, with 95 % intervals"]
+        if any(mark.has_further_runs for mark in table.crossings):
+            notes.append("these marks also use further runs near them, which are not drawn")
+        return notes
     if table.threshold is None:
         return []
     return [f"the white line divides the cells above {table.threshold:g} from the others"]

@@ -47,7 +47,10 @@ def _marks(table: FigureTable, boundary: Boundary) -> Iterator[CrossingMark]:
             if min(places) <= crossing.value <= max(places):
                 branch = f"{boundary.name} {number} {crossing.is_rising}"
                 level = boundary.asked.level
-                yield CrossingMark(cells[0], entry, crossing, level, branch, role == "rows")
+                is_searched = line.search.n_added > 0
+                yield CrossingMark(
+                    cells[0], entry, crossing, level, branch, role == "rows", is_searched
+                )
 
 
 def _role(table: FigureTable, boundary: Boundary) -> str | None:

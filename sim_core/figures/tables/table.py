@@ -60,6 +60,8 @@ class CrossingMark(NamedTuple):
     """The same for the marks that a heat map joins."""
     is_along_rows: bool
     """Whether its value is one of a heat map's vertical axis."""
+    has_further_runs: bool
+    """Whether it also rests on runs that the figure does not show, so that it may lie off its curve."""
 
 
 @dataclass(frozen=True)

@@ -117,11 +117,20 @@ def test_stored_runs_give_the_gap_around_each_crossing(searched):
     ]
 
 
+def test_many_falling_curves_get_a_summary():
+    grid = "parameters.wind=0,20,40", "parameters.place=0.5,0.7", "experiment.replicates=6"
+    ran(*FIRE, *grid, STORED.replace("burnt", "0 - burnt"), name="many")
+    first = quorumlab.load("many").answer.splitlines()[1]  # the thresholds are place - wind / 100
+    assert "clearly falls below 0 for 5 of the 6 combinations of wind and place: first at" in first
+    assert first.endswith("(0.6 to 0.8) where wind is 0 and place is 0.7")
+
+
 def test_search_narrows_each_threshold(searched):
     frame = quorumlab.load("searched").thresholds
     assert covers(frame, TRUTHS)
     assert (frame["high"] - frame["low"]).max() <= 0.04 + 1e-9
     assert f"critical took {len(searched.runs) - 48} further runs" in searched.said
+    assert "After a threshold, brackets give its 95 % interval" in searched.said
     assert "after 48 runs, critical is at 0.4 to 0.6" in searched.said
 
 
@@ -412,7 +421,7 @@ def test_report_paper_and_mlflow_have_the_thresholds():
     folder = Path("workspace/experiments/shown")
     assert "Where burnt passes 0" in (folder / "report.html").read_text()
     assert "Where burnt passes 0" in (folder / "paper/tables.md").read_text()
-    assert "interval of a threshold" in (folder / "paper/methods.md").read_text()
+    assert "further runs for critical" in (folder / "paper/methods.md").read_text()
     (database,) = Path("workspace").rglob("mlflow.db")
     client = MlflowClient(f"sqlite:///{database.absolute()}")
     ids = [each.experiment_id for each in client.search_experiments()]
