@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable
 from functools import partial
@@ -27,6 +28,16 @@ def run_module(module: str, *arguments: str) -> Reading:
     with TemporaryFolder() as folder:
         command = ["env", f"PYTHONPATH={ROOT}", sys.executable, "-m", module, *arguments]
         return measure_program(command, folder)
+
+
+def run_grid(curve: str, seconds: float) -> Reading:
+    """Return the time of a pool on a threshold's grid, extrapolated from a part. Its start counts once."""
+    n_runs = thresholds.CURVES[curve].runs_of_grid
+    n_timed = min(n_runs, thresholds.TIMED_RUNS_PER_CORE * (os.process_cpu_count() or 1))
+    start, part = (
+        run_module(thresholds.__name__, curve, str(each), str(n_timed)) for each in (0, seconds)
+    )
+    return part._replace(value=start.value + (part.value - start.value) * n_runs / n_timed)
 
 
 def run_shape(shape: Shape, *overrides: str) -> Reading:
@@ -96,7 +107,7 @@ class Studies(Programs):
     def _threshold(self, curve: str) -> Case:
         """Compare the search for a threshold with an even grid. The scale shortens the runs."""
         seconds = thresholds.SECONDS * self.scale
-        script = partial(run_module, thresholds.__name__, curve, str(seconds))
+        script = partial(run_grid, curve, seconds)
         warm_up = partial(run_module, pool.__name__, "tiny", "1")
         reference = Case(f"pool_grid_{curve}", "s", script, warm_up=warm_up)
         search = *thresholds.arguments(curve, seconds), *self.overrides

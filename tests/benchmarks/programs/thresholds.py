@@ -1,8 +1,12 @@
 """A threshold from a process pool on an even grid, which a user would run without quorumlab.
 
-Run it with `python -m THIS_MODULE CURVE SECONDS`, where SECONDS is the time of a run. The grid's spacing
-is the half-width. Its replicates are the fewest for which the same rule gives as narrow an interval in
-half of all trials, although no user would know that number in advance.
+Run it with `python -m THIS_MODULE CURVE SECONDS [RUNS]`, where SECONDS is the time of a run, and RUNS limits
+it to the first runs of the grid. The grid's spacing is the half-width; twice that needs as many runs.
+With its replicates, the same rule gives as narrow an interval in almost half of all trials, if the
+threshold lies anywhere. No user would know that number in advance, so the grid is as small as it can be.
+
+The whole grid takes ten minutes on two cores. All runs take equally long, so the benchmark times a part
+of it, and extrapolates. A smaller half-width would favour the search.
 """
 
 from __future__ import annotations
@@ -14,7 +18,9 @@ from typing import NamedTuple
 from tests.benchmarks.programs import workloads
 
 SECONDS = 0.5
-HALF_WIDTH = 0.01
+HALF_WIDTH = 0.02
+N_VALUES = round(1 / HALF_WIDTH) + 1
+TIMED_RUNS_PER_CORE = 20
 
 
 class Curve(NamedTuple):
@@ -23,8 +29,12 @@ class Curve(NamedTuple):
     model: str
     replicates_of_grid: int
 
+    @property
+    def runs_of_grid(self) -> int:
+        return N_VALUES * self.replicates_of_grid
 
-CURVES = {"steep": Curve("steep", 200), "gentle": Curve("gentle", 280)}
+
+CURVES = {"steep": Curve("steep", 45), "gentle": Curve("gentle", 60)}
 
 
 def arguments(curve: str, seconds: float) -> list[str]:
@@ -42,18 +52,18 @@ def one_run(job: tuple[str, float, float, int]) -> dict[str, float]:
     return {"x": x, **getattr(workloads, model)(x, seconds, seed)}
 
 
-def run_in_pool(curve: Curve, seconds: float) -> None:
-    """Execute all runs of the grid, and write `results.parquet`."""
+def run_in_pool(curve: Curve, seconds: float, n_runs: int | None = None) -> None:
+    """Execute the first runs of the grid, or all, and write `results.parquet`."""
     import pandas as pd  # not in workers, which import this module again on macOS
 
     jobs = [
         (curve.model, index * HALF_WIDTH, seconds, seed)
-        for index in range(round(1 / HALF_WIDTH) + 1)
+        for index in range(N_VALUES)
         for seed in range(curve.replicates_of_grid)
     ]
     with ProcessPoolExecutor() as pool:
-        pd.DataFrame(pool.map(one_run, jobs, chunksize=4)).to_parquet("results.parquet")
+        pd.DataFrame(pool.map(one_run, jobs[:n_runs])).to_parquet("results.parquet")
 
 
 if __name__ == "__main__":
-    run_in_pool(CURVES[sys.argv[1]], float(sys.argv[2]))
+    run_in_pool(CURVES[sys.argv[1]], float(sys.argv[2]), *map(int, sys.argv[3:]))
