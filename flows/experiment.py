@@ -112,7 +112,8 @@ def run_named(
         with LiveUpdates(session) as live, _running(session, plan):
             with session.telemetry.sampling(), live.sending(has_news=has_news) as watched:
                 effort = stages.run(simulate, watched, plan, stages)
-            if has_lost_results(session.ledger, plan.name):
+            may_have_lost = effort.executions or not named.is_complete
+            if may_have_lost and has_lost_results(session.ledger, plan.name):
                 live.kill()
                 _give_up_extension(session, stages, effort)
             outcome = _report(session, stages, effort, live, earlier_experiments)
