@@ -44,9 +44,9 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.files.generated import RECORD
 from quorumlab.tasks.report.files.result_folder import ResultFolder
 from quorumlab.tasks.report.origin import Origin, origin_of
-from quorumlab.tasks.stages.write_results import RECORD
 
 
 def archive_experiments(

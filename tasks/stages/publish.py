@@ -23,9 +23,10 @@ from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.mlflow.store.client import patiently
 from quorumlab.tasks.mlflow.store.database import DATABASE
 from quorumlab.tasks.outcome import Outcome, Publication
+from quorumlab.tasks.report.files.generated import GeneratedFiles
 from quorumlab.tasks.report.files.result_folder import VERDICT
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.stages.write_results import GeneratedFiles, add_mlflow_runs, steps_source
+from quorumlab.tasks.stages.write_results import add_mlflow_runs, steps_source
 
 
 def publish_ahead(session: Session, outcome: Outcome, publisher: Messenger) -> None:

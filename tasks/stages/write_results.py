@@ -8,11 +8,10 @@ all its files, or no summary. It never contains a mix of tables from two differe
 
 from __future__ import annotations
 
-import json
 from collections import defaultdict
 from collections.abc import Container, Iterable, Mapping, Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -36,6 +35,7 @@ from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS, project_of
 from quorumlab.tasks.report.drawing.study_figures import Picture, draw_defaults, draw_figures
+from quorumlab.tasks.report.files.generated import STEPS, GeneratedFiles
 from quorumlab.tasks.report.files.json_files import reading_json, write_json
 from quorumlab.tasks.report.files.result_folder import PAGE, SPREADSHEET, VERDICT, ResultFolder
 from quorumlab.tasks.report.page import report_data, write_report
@@ -43,10 +43,9 @@ from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
-RECORD = "made.json"
 SUMMARY = "summary.json"
 RUNS = "runs.parquet"
-STEPS = "steps.parquet"
+NOT_IN_LARGE_TABLES = ("figures", "titles", "output", "tracking", "orchestrator", "executor")
 EDITION = 5
 """Raise this number after you correct what the files show. A repeated command then writes them again."""
 
@@ -84,9 +83,19 @@ def write_results(
         _write_documents(session.folder, outcome.conclusion.documents)
         _write_details(session, outcome, report)
         if not are_current:
-            generated = replace(generated, new=tuple(make_files(session, outcome)))
+            generated = replace(generated, origin_of_tables=_origin_of_tables(config, outcome))
+            new = make_files(session, outcome, generated.current_tables())
+            generated = replace(generated, new=tuple(new))
         write_summary(session, outcome)
         return generated
+
+
+def _origin_of_tables(config: Mapping[str, Any], outcome: Outcome) -> str:
+    """Return a hash of what the large tables, which are the steps and the data sets, depend on."""
+    settings = {key: value for key, value in config.items() if key not in NOT_IN_LARGE_TABLES}
+    runs = map(_run_fingerprint, outcome.results.records)
+    points = outcome.results.point_descriptions
+    return content_hash_in_parts([EDITION, settings, points, runs, outcome.environment])
 
 
 def _style_of_figures(session: Session) -> str | None:
@@ -195,12 +204,17 @@ def steps_source(session: Session) -> StepsOf:
     return partial(steps_in_parts, session.ledger)
 
 
-def make_files(session: Session, outcome: Outcome) -> list[Path]:
-    """Write the tables, figures and report, and return their paths."""
+def make_files(session: Session, outcome: Outcome, kept: Sequence[Path] = ()) -> list[Path]:
+    """Write the tables, figures and report, and return their paths.
+
+    If the large tables are up to date, `kept` has their files, and they are not written again.
+    """
     config = session.config
     if config.output.plots and config.figure_functions:
         FUNCTIONS.start()
     files = _write_tables(session, outcome) if config.output.tables else []
+    if config.output.tables:
+        files += kept or [_write_steps(session, outcome)]
     if not config.output.tables and not config.output.plots:
         return files
     subject = report_data(
@@ -213,7 +227,7 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     (origin,) = subject.origins
     made_by = origin.in_a_line
     pictures: list[Picture] = []
-    if config.output.tables:
+    if config.output.tables and not kept:
         files += _write_data_sets(session, outcome)
     if config.output.plots:
         pictures, plots = _write_figures(session, outcome, made_by)
@@ -250,19 +264,25 @@ def _write_figures(
 
 
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
-    from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
-    from quorumlab.sim_core.results.views.spreadsheet import results_csv
+    from quorumlab.sim_core.results.views.spreadsheet import results_csv  # imports pandas
 
     runs = session.folder / RUNS
-    steps = session.folder / STEPS
     records = outcome.results.records
     with writing_whole(runs) as file:
         outcome.results.runs.to_parquet(file, index=False)
-    write_steps(steps, partial(steps_in_parts, session.ledger, records), records)
     spreadsheet = session.folder / SPREADSHEET
     with writing_whole(spreadsheet) as file:
         file.writelines(text.encode(errors="backslashreplace") for text in results_csv(records))
-    return [spreadsheet, runs, steps]
+    return [spreadsheet, runs]
+
+
+def _write_steps(session: Session, outcome: Outcome) -> Path:
+    from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
+
+    path = session.folder / STEPS
+    records = outcome.results.records
+    write_steps(path, partial(steps_in_parts, session.ledger, records), records)
+    return path
 
 
 def _write_data_sets(session: Session, outcome: Outcome) -> list[Path]:
@@ -371,40 +391,3 @@ def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
         entries = {key: map(with_id, summary[key]) for key in ("runs", "points")}
         with ResultFolder(folder).recording():
             write_json(path, summary | entries)
-
-
-@dataclass(frozen=True)
-class GeneratedFiles:
-    """The generated files of an experiment, and whether they are up to date with their inputs."""
-
-    folder: Path
-    origin: str
-    """Hash of the inputs."""
-    new: tuple[Path, ...] = ()
-    """Newly generated files that `note` has not recorded yet."""
-
-    def are_current(self) -> bool:
-        """Return whether the files exist, are unmodified, and were made from the current inputs."""
-        try:
-            record = json.loads((self.folder / RECORD).read_bytes())
-            files = [self.folder / name for name in record["files"]]
-            return bool(
-                record["made_of"] == self.origin
-                and record["files"] == self._modification_times(files)
-            )
-        except OSError, ValueError, KeyError, TypeError:
-            return False
-
-    def note(self) -> None:
-        """Record the new files as published and up to date."""
-        if not self.new:
-            return
-        try:
-            times = self._modification_times(self.new)
-        except FileNotFoundError:  # another command is replacing the files, and will record them
-            return
-        write_json(self.folder / RECORD, {"made_of": self.origin, "files": times})
-
-    def _modification_times(self, files: Sequence[Path]) -> dict[str, int]:
-        """Return the modification time of each file, in nanoseconds since 1970."""
-        return {path.relative_to(self.folder).as_posix(): path.stat().st_mtime_ns for path in files}

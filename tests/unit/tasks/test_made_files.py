@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.tasks.stages.write_results import RECORD, GeneratedFiles
+from quorumlab.tasks.report.files.generated import RECORD, GeneratedFiles
 
 
 @pytest.fixture

@@ -4,6 +4,7 @@ import sqlite3
 from contextlib import closing
 from pathlib import Path
 
+import pandas as pd
 import pytest
 
 from quorumlab.flows.launching import launch
@@ -94,3 +95,23 @@ def test_further_replicate_or_running_server_gives_a_flow_run(monkeypatch):
     monkeypatch.setattr(launch, "has_lasting_server", lambda _: True)
     with pytest.raises(NeedsServer):
         run(OFF, "validation=off")
+
+
+def test_other_title_keeps_the_large_tables_unless_one_is_gone():
+    write({"model.py": MODEL.replace('{"y"', '{"trips": [{"km": a}, {"km": 7}], "y"')})
+
+    def written(*more):
+        run(OFF, "validation=off", *more)
+        files = [FOLDER / "steps.parquet", *sorted(FOLDER.glob("tables/**/*.parquet"))]
+        return {file: (file.stat().st_ino, file.stat().st_mtime_ns) for file in files}
+
+    first = written("orchestrator=none")
+    assert len(first) == 1 + 2
+    assert written("+titles.y=Harvest") == first
+    assert "Harvest" in (FOLDER / "report.html").read_text("utf-8")
+    assert written("+titles.y=Yield") == first
+    list(first)[-1].unlink()
+    assert written("+titles.y=Crop").keys() == first.keys()
+    written("orchestrator=none", "experiment.replicates=4")
+    assert pd.read_parquet(FOLDER / "tables/trips")["km"].sum() == 4 * (1 + 7 + 2 + 7)
+    assert pd.read_parquet(FOLDER / "steps.parquet")["run_id"].nunique() == 2 * 4

@@ -119,7 +119,7 @@ def test_points_have_the_peak(folder, words, key):
 @pytest.mark.nightly
 def test_points_follow_their_parent_when_it_is_replaced(folder, monkeypatch):
     monkeypatch.setattr(
-        "quorumlab.tasks.stages.write_results._charts", lambda *_: ()
+        "quorumlab.tasks.stages.write_results._write_figures", lambda *_: ([], [])
     )  # they take seconds
     wanted = [("e", ""), ("speed-1", "e"), ("speed-2", "e")]
     sweep(folder, name="e")
