@@ -28,6 +28,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.copying import copy_experiments
 from quorumlab.sim_core.model_interface.registry import MODELS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.versions.store import VersionStore
@@ -45,6 +46,7 @@ class Staged(NamedTuple):
     """Warnings about the files. They name private files, so only the author sees them."""
 
 
+@many_reads()
 def stage(
     ledger: Ledger, experiments: Sequence[Experiment], target: Path, choices: Choices
 ) -> Staged:

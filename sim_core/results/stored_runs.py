@@ -44,6 +44,7 @@ from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, commo
 from quorumlab.sim_core.results.series.stored_series import with_courses
 from quorumlab.sim_core.results.tables.conditions import without_conditions
 from quorumlab.sim_core.results.tables.dictionaries import with_large_dictionaries
+from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
@@ -74,6 +75,7 @@ INFINITIES = frozenset({math.inf, -math.inf})
 NO_COURSES: Mapping[str, Course] = {}
 
 
+@many_reads()
 def run_records(
     ledger: Ledger,
     name: str,

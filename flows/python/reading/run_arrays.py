@@ -15,7 +15,7 @@ from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.runs.files.run_files import RunFiles
-from quorumlab.sim_core.runs.files.small_files import StoredFile
+from quorumlab.sim_core.runs.files.small_files import StoredFile, many_reads
 from quorumlab.sim_core.runs.records.stored import array_file, arrays_of, descriptions
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed, shown
@@ -45,8 +45,9 @@ def arrays_frame(
         warn(f"{n_lacking:,} finished runs have no array {name}", stacklevel=3)
     files = RunFiles(workspace)
     arrays = np.empty(len(rows), dtype=object)
-    for place, row in enumerate(rows):
-        arrays[place] = _read(files, finished[row], name)
+    with many_reads():
+        for place, row in enumerate(rows):
+            arrays[place] = _read(files, finished[row], name)
     runs = _columns_of_runs(Frame(finished)).take(rows).reset_index(drop=True)
     return runs.assign(**{ARRAY: arrays})
 

@@ -35,6 +35,7 @@ from quorumlab.sim_core.results.series.stored_series import (
     series_of,
     stored_series,
 )
+from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
@@ -51,6 +52,7 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
 
 
+@many_reads()
 def with_expressions(
     ledger: Ledger, records: Sequence[RunRecord], names: Iterable[str]
 ) -> list[RunRecord]:

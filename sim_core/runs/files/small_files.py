@@ -12,8 +12,10 @@ from __future__ import annotations
 
 import io
 import sqlite3
+import threading
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
@@ -29,6 +31,32 @@ MAX_BYTES = 2**17
 WAIT_SECONDS = 120.0
 TABLE = """CREATE TABLE IF NOT EXISTS file (
     folder TEXT NOT NULL, name TEXT NOT NULL, content BLOB NOT NULL, PRIMARY KEY (folder, name))"""
+
+
+class _Kept(threading.local):
+    """A thread's connections by address, while it is in `many_reads`."""
+
+    connections: dict[str, sqlite3.Connection] | None = None
+
+
+_KEPT = _Kept()
+
+
+@contextmanager
+def many_reads() -> Iterator[None]:
+    """Let this thread's reads share a connection, since opening one takes longer than reading a file.
+
+    No lock is held between two reads, so other commands can still write.
+    """
+    outer = _KEPT.connections
+    connections = dict[str, sqlite3.Connection]()
+    _KEPT.connections = connections
+    try:
+        yield
+    finally:
+        _KEPT.connections = outer
+        for connection in connections.values():
+            connection.close()
 
 
 class SmallFiles:
@@ -86,11 +114,20 @@ class SmallFiles:
         except sqlite3.OperationalError as error:
             raise WorkspaceError(f"{self.path} cannot be read: {error}") from error
 
+    def _connection(self, mode: str) -> AbstractContextManager[sqlite3.Connection]:
+        address = f"{sqlite_uri(self.path)}?mode={mode}"
+        connect = partial(sqlite3.connect, address, timeout=WAIT_SECONDS, uri=True)
+        kept = _KEPT.connections
+        if kept is None:
+            return closing(connect())
+        if address not in kept:
+            kept[address] = connect()
+        return nullcontext(kept[address])
+
     @contextmanager
     def _opened(self, mode: str) -> Iterator[sqlite3.Connection]:
-        address = f"{sqlite_uri(self.path)}?mode={mode}"
         try:
-            with closing(sqlite3.connect(address, timeout=WAIT_SECONDS, uri=True)) as database:
+            with self._connection(mode) as database:
                 yield database
         except sqlite3.OperationalError:
             raise

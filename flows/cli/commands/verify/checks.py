@@ -26,6 +26,7 @@ from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.registry import ABSENT
 from quorumlab.sim_core.model_interface.rules import CHAIN
 from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.records.checks import damaged_tables
 from quorumlab.sim_core.runs.records.stored import fingerprints
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State
@@ -74,7 +75,8 @@ def verify_workspace(
             broken.append(f"{place}: {chain_break.message}")
         n_steps = sum(stored_steps(row.steps, row.details) for row in rows.values())
         console.print(f"{len(rows)} chains recomputed over {n_steps:,} blocks")
-        broken += _broken_tables(workspace, uses, chosen, console)
+        with many_reads():
+            broken += _broken_tables(workspace, uses, chosen, console)
         for model in sorted({r.config["model"] for r in rows.values() if model_of(r) is ABSENT}):
             note = f"the model {model} is not installed: any rules specific to that model are not checked"
             console.print(for_terminal(note))
