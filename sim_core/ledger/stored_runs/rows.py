@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from array import array
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
-from itertools import chain, islice
+from itertools import chain
 from struct import Struct
 from struct import error as StructError  # noqa: N812 - an exception
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
-from sqlalchemy import Connection, Table, literal, select, tuple_
+from sqlalchemy import Connection, Table, bindparam, literal, select, tuple_
 
 from quorumlab.sim_core.ledger.experiments import among, in_parts
-from quorumlab.sim_core.ledger.stored_runs.series import value_rows
-from quorumlab.sim_core.ledger.tables import row_tables
-from quorumlab.sim_core.model_interface.entries import STEP_METRIC, Entries, EntryKind
+from quorumlab.sim_core.model_interface.entries import Entries, EntryKind
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -132,28 +131,30 @@ def _packer(kind: EntryKind, sizes: tuple[int, ...]) -> Callable[[Row], bytes]:
 ROWS_AT_ONCE = 10_000
 
 
-def stream_entries(ledger: LedgerReader, run: int, kind: str) -> Iterator[list[tuple[Any, ...]]]:
-    """Yield the entries of a kind, or the blocks, of a run in the order of their keys, in batches.
+def stream_rows(ledger: LedgerReader, table: Table, runs: Sequence[int]) -> Iterator[list[Row]]:
+    """Yield the rows of one run after another, each in the order of their keys, in batches.
 
     Uses keyset pagination, so no transaction stays open and newly committed rows are included.
     """
-    if kind == STEP_METRIC.name:
-        values = value_rows(ledger, run)
-        yield from iter(lambda: list(islice(values, ROWS_AT_ONCE)), [])
-        return
-    table = next(table for table in row_tables() if table.name == kind)
     keys = [column for column in table.primary_key if column.name != "run"]
-    statement = select(table).where(table.c.run == run).order_by(*keys).limit(ROWS_AT_ONCE)
-    next_page = statement
-    while True:
+    of_run = select(table).where(table.c.run == bindparam("run"))
+    first_page = of_run.order_by(*keys).limit(ROWS_AT_ONCE)
+    next_page = first_page
+    waiting = deque(runs)
+    while waiting:
+        rows: list[Row] = []
         with ledger.reading() as connection:
-            rows = [tuple(row) for row in connection.execute(next_page)]
+            while waiting and len(rows) < ROWS_AT_ONCE:
+                page = connection.execute(next_page, {"run": waiting[0]}).all()
+                rows += page
+                if len(page) < ROWS_AT_ONCE:
+                    waiting.popleft()
+                    next_page = first_page
+                else:
+                    last = map(literal, page[-1][1 : 1 + len(keys)])
+                    next_page = first_page.where(tuple_(*keys) > tuple_(*last))
         if rows:
             yield rows
-        if len(rows) < ROWS_AT_ONCE:
-            return
-        last = map(literal, rows[-1][1 : 1 + len(keys)])
-        next_page = statement.where(tuple_(*keys) > tuple_(*last))
 
 
 def read_table(ledger: LedgerReader, table: Table, runs: Sequence[int]) -> pd.DataFrame:

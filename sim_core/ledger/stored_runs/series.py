@@ -7,14 +7,15 @@ driver's writing would limit the size of a cluster.
 from __future__ import annotations
 
 import math
+from collections import deque
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
-from operator import itemgetter
-from typing import Any
+from operator import attrgetter, itemgetter
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from sqlalchemy import Connection, select
+from sqlalchemy import Connection, bindparam, select
 
 from quorumlab.sim_core.ledger.experiments import among, in_parts
 from quorumlab.sim_core.ledger.row_checks import damaged
@@ -24,6 +25,8 @@ from quorumlab.sim_core.runs.run_row import MAX_STEPS
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.runs.steps.series import Series, count_values, decode_values, encode_values
 from quorumlab.sim_core.runs.steps.series_chain import Span
+
+VALUES_AT_ONCE = 20_000
 
 
 def series_rows(run: int, segment: Segment) -> Iterator[tuple[Any, ...]]:
@@ -106,25 +109,44 @@ def _arrays(spans: Sequence[Span], horizon: int | None) -> Series:
     return {name: np.array(found[name], np.float64)[:horizon] for name in sorted(found)}
 
 
-def value_rows(ledger: LedgerReader, run: int) -> Iterator[tuple[int, int, str, float | None]]:
-    """Yield a run's rows of the view `step_metric` by step and name, exact in every digit.
+class StepValues(NamedTuple):
+    """The columns of the view `step_metric`, `[n_values]` each. An undefined value is NaN."""
+
+    run: NDArray[np.int64]
+    step: NDArray[np.int64]
+    name: NDArray[np.object_]
+    value: NDArray[np.float64]
+
+
+def stream_values(ledger: LedgerReader, runs: Sequence[int]) -> Iterator[StepValues]:
+    """Yield the values of one run after another, by step and name and exact in every digit, in batches.
 
     Raises:
         LedgerFailed: a row is damaged.
     """
-    wanted = select(SERIES).where(SERIES.c.run == run).order_by(SERIES.c.step)
-    with ledger.reading() as connection:
-        spans = _spans(run, connection.execute(wanted).all())
-    present: list[Span] = []
-    beginning = {first: list(own) for first, own in groupby(spans, key=itemgetter(0))}
-    for step in range(max((span.end for span in spans), default=0)):
-        if step in beginning:
-            present = [span for span in present if span.end > step] + beginning[step]
-            present.sort(key=lambda span: span.name)
-        for first, name, values in present:
-            if step - first < len(values):
-                value = values[step - first]
-                yield run, step, name, None if math.isnan(value) else value
+    wanted = select(SERIES).where(SERIES.c.run == bindparam("run")).order_by(SERIES.c.step)
+    waiting = deque(runs)
+    while waiting:
+        batch: list[StepValues] = []
+        n_values = 0
+        with ledger.reading() as connection:
+            while waiting and n_values < VALUES_AT_ONCE:
+                run = waiting.popleft()
+                if spans := _spans(run, connection.execute(wanted, {"run": run}).all()):
+                    batch.append(_step_values(run, spans))
+                    n_values += len(batch[-1].value)
+        if batch:
+            yield StepValues(*map(np.concatenate, zip(*batch, strict=True)))
+
+
+def _step_values(run: int, spans: Sequence[Span]) -> StepValues:
+    spans = sorted(spans, key=attrgetter("name"))
+    steps = np.concatenate([np.arange(span.first, span.end) for span in spans])
+    names = np.array([span.name for span in spans], object)
+    names = names.repeat([len(span.values) for span in spans])
+    values = np.concatenate([np.array(span.values, np.float64) for span in spans])
+    order = steps.argsort(kind="stable")
+    return StepValues(np.full(len(steps), run), steps[order], names[order], values[order])
 
 
 def by_step(steps: Any, values: Any) -> NDArray[np.float64]:

@@ -19,6 +19,7 @@ import pyarrow.parquet as pq
 
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.tables.run_tables import Part, RunTables, table_names
+from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.records.arrow import as_parquet
 from quorumlab.sim_core.runs.records.stored import TABLES, table_file
 from quorumlab.sim_core.runs.run_row import State
@@ -37,6 +38,8 @@ LEAST_ROWS = 250
 
 This limits the number of replicates in a file, and thus the memory use.
 """
+GROUP_ROWS = 25_000
+"""A row group of an exported table ends with the run that fills it to this size."""
 
 
 def write_data_sets(
@@ -66,6 +69,7 @@ def write_data_sets(
     return files
 
 
+@many_reads()
 def _write_data_set(tables: RunTables, folder: Path) -> list[Path]:
     """Write the files of one table into a new folder, and return their paths within it."""
     point_folders = _folders_of_points(tables)
@@ -139,7 +143,7 @@ def _folders_of_points(tables: RunTables) -> dict[str, Path]:
 def export_tables(workspace: Path, target: Path, records: Sequence[RunRecord]) -> None:
     """Write `tables/NAME.parquet` with the columns of `Results.table`.
 
-    Only one run is held in memory at a time.
+    Short runs share a row group, since the writer keeps the description of each group in memory.
     """
     names = table_names(r for r in records if r.state == State.FINISHED)
     for name in names:
@@ -150,10 +154,22 @@ def export_tables(workspace: Path, target: Path, records: Sequence[RunRecord]) -
             writing_whole(target / table_file(name, names)) as file,
             pq.ParquetWriter(file, schema, compression="zstd") as writer,
         ):
-            for number, part in enumerate(tables.parts):
-                run_table = tables.read(part)
+            for numbers in _row_groups(tables.parts):
+                group = [tables.read(tables.parts[number]) for number in numbers]
                 columns = [
-                    *runs.take(np.full(len(run_table), number)).columns,
-                    *run_table.columns[1:],
+                    *runs.take(np.repeat(numbers, list(map(len, group)))).columns,
+                    *pa.concat_tables(group).columns[1:],
                 ]
                 writer.write_table(pa.Table.from_arrays(columns, schema=schema))
+
+
+def _row_groups(parts: Sequence[Part]) -> Iterator[range]:
+    """Yield the numbers of the parts in each row group of an exported table."""
+    first = 0
+    n_rows = 0
+    for end, part in enumerate(parts, 1):
+        n_rows += max(LEAST_ROWS, part.stored.rows)
+        if n_rows >= GROUP_ROWS or end == len(parts):
+            yield range(first, end)
+            first = end
+            n_rows = 0

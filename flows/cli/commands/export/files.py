@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 import json
-import math
 import shutil
-from collections.abc import Sequence
 from functools import partial
 from importlib.metadata import version
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from rich.console import Console
 from rich.progress import track
@@ -19,7 +16,6 @@ from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.stored_runs.rows import stream_entries
 from quorumlab.sim_core.ledger.tables import BLOCKS, Experiment, entry_table
 from quorumlab.sim_core.methods.conclusion import stored_results
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
@@ -27,14 +23,11 @@ from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_process.protocol import valid_json
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions
-from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.versions.written import note_own_files
-
-if TYPE_CHECKING:
-    from sqlalchemy import Table
 
 MANIFEST = "manifest.json"
 COPIED = (
@@ -78,31 +71,22 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     console.print(f"{name}: {len(files)} files, {megabytes:,.1f} MB, in {target}", soft_wrap=True)
 
 
+@many_reads()
 def _write_files(
     place: Workspace, ledger: Ledger, experiment: Experiment, target: Path, console: Console
 ) -> None:
-    from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
-    from quorumlab.tasks.report.files.data_sets import export_tables
+    from quorumlab.flows.cli.commands.export.ledger_tables import write_table  # imports PyArrow
 
     name = experiment.name
-    runs = ledger.runs_of(name)
     config = readable_config(experiment)
-    results = stored_results(ledger, experiment)
-    (target / "ledger").mkdir(parents=True)
     described = experiment.model_dump()
     described["config"] = config.model_dump(mode="json", exclude={"workspace"})
     write_whole(target / "experiment.json", valid_json(described, indent=2))
-    write_whole(target / "runs.parquet", results.runs.to_parquet(index=False))
-    write_steps(
-        target / "steps.parquet",
-        partial(steps_in_parts, ledger, results.records),
-        results.records,
-    )
-    export_tables(place.folder, target, results.records)
+    _write_results(ledger, experiment, target)
     for file in COPIED:
         if (place.experiment(name) / file).is_file():
             shutil.copyfile(place.experiment(name) / file, target / file)
-    kinds = OwnEntries.of(stored_model(config.model)).entries
+    runs = ledger.runs_of(name)
     run_files = RunFiles(place.folder)
     for run in (row for row in runs if row.has_result):
         for stored_file in run_files.stored(run.run_key, run.horizon, run.attempt):
@@ -110,33 +94,23 @@ def _write_files(
                 write_whole(
                     target / "run_files" / run.run_key / stored_file.name, stored_file.read_bytes()
                 )
+    kinds = OwnEntries.of(stored_model(config.model)).entries
     tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
+    (target / "ledger").mkdir()
     for kind in track(tables, "ledger", console=console, transient=True):
-        path = target / "ledger" / f"{kind}.parquet"
-        _write_table(ledger, runs, tables[kind], path)
+        write_table(ledger, runs, tables[kind], target / "ledger" / f"{kind}.parquet")
 
 
-def _write_table(ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Path) -> None:
-    """Write the rows of all runs, up to the experiment's horizon.
+def _write_results(ledger: Ledger, experiment: Experiment, target: Path) -> None:
+    """Write the results, the steps and the tables of the runs."""
+    from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
+    from quorumlab.tasks.report.files.data_sets import export_tables
 
-    Each run is identified by its run key instead of its numeric ID.
-    """
-    import pyarrow as pa
-    import pyarrow.parquet as pq
-
-    kinds = {int: pa.int64(), float: pa.float64(), bytes: pa.binary(), str: pa.string()}
-    columns = [(column.name, kinds[column.type.python_type]) for column in [*table.columns][1:]]
-    schema = pa.schema([("run_id", pa.string()), *columns])
-
-    def batch_of(rows: Sequence[tuple[object, ...]]) -> pa.RecordBatch:
-        values = zip(*rows, strict=True) if rows else [()] * len(schema)
-        arrays = [pa.array(v, f.type) for v, f in zip(values, schema, strict=True)]
-        return pa.RecordBatch.from_arrays(arrays, schema=schema)
-
-    with pq.ParquetWriter(path, schema, compression="zstd") as writer:
-        for run in runs:
-            is_one_call = run.steps == run.steps_done == 1  # a single call may record long series
-            end = math.inf if is_one_call else run.steps_done
-            for rows in stream_entries(ledger, run.id, table.name):  # one batch at a time
-                within = [(run.run_key, *row[1:]) for row in rows if row[1] < end]
-                writer.write_batch(batch_of(within))
+    results = stored_results(ledger, experiment)
+    write_whole(target / "runs.parquet", results.runs.to_parquet(index=False))
+    write_steps(
+        target / "steps.parquet",
+        partial(steps_in_parts, ledger, results.records),
+        results.records,
+    )
+    export_tables(ledger.workspace, target, results.records)

@@ -14,7 +14,7 @@ from quorumlab.sim_core.built_in.adapter.sources import top_sources
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.stored_runs.rows import stream_entries
+from quorumlab.sim_core.ledger.stored_runs.rows import stream_rows
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.ledger.ledger_rows import rows_of
 
@@ -28,10 +28,24 @@ def test_stream_yields_every_row_once_in_the_order_of_the_keys(
     register(ledger, spec)
     execute(ledger, spec)
     for kind in KINDS:
-        batches = list(stream_entries(ledger, 1, kind))
+        batches = list(stream_rows(ledger, ENTRY_TABLES[kind], [1]))
         rows = [row for batch in batches for row in batch]
         assert rows == rows_of(ledger, [ENTRY_TABLES[kind]])[kind]
         assert all(len(batch) == rows_at_once for batch in batches[:-1])
+
+
+@pytest.mark.parametrize("rows_at_once", [1, 4, 6, 10_000])
+def test_stream_keeps_the_order_of_the_given_runs(
+    ledger, register, execute, make_spec, rows_at_once: int, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("quorumlab.sim_core.ledger.stored_runs.rows.ROWS_AT_ONCE", rows_at_once)
+    specs = [make_spec(replicate=n, simulation={"steps": 6}) for n in range(2)]
+    register(ledger, *specs)
+    for spec in specs:
+        execute(ledger, spec)
+    batches = stream_rows(ledger, ENTRY_TABLES["metrics"], [2, 9, 1])
+    found = [tuple(row[:2]) for batch in batches for row in batch]
+    assert found == [(run, step) for run in (2, 1) for step in range(6)]
 
 
 def test_stream_includes_rows_that_are_committed_meanwhile(
@@ -43,7 +57,7 @@ def test_stream_includes_rows_that_are_committed_meanwhile(
     (claim,) = ledger.claim("experiment", [spec]).claims
     first, *rest = simulate(spec)
     ledger.commit(claim, first)
-    stream = stream_entries(ledger, claim.run, "metrics")
+    stream = stream_rows(ledger, ENTRY_TABLES["metrics"], [claim.run])
     assert [row[1] for row in next(stream)] == [0, 1]
     for segment in rest:
         ledger.commit(claim, segment)

@@ -11,8 +11,9 @@ from sqlalchemy import text
 from quorumlab.sim_core.errors import LedgerFailed
 from quorumlab.sim_core.ledger.checks.validation import validate_runs
 from quorumlab.sim_core.ledger.checks.verify import verify_runs
-from quorumlab.sim_core.ledger.stored_runs.rows import stream_entries
-from quorumlab.sim_core.ledger.stored_runs.series import read_series
+from quorumlab.sim_core.ledger.stored_runs.rows import stream_rows
+from quorumlab.sim_core.ledger.stored_runs.series import read_series, stream_values
+from quorumlab.sim_core.ledger.tables import BLOCKS
 from quorumlab.sim_core.runs.steps.series import count_values, decode_values, encode_values
 from tests.support.ledger.series_cases import counting, documented_head, documented_rows, view_rows
 
@@ -44,9 +45,11 @@ def test_head_and_rows_do_not_depend_on_checkpoints(ledger, register, execute, m
     (run,) = ledger.runs_of("experiment")
     assert run.head == documented_head(run.run_key, 130)
     assert view_rows(ledger) == documented_rows(130)
-    exported = [row[1:] for rows in stream_entries(ledger, run.id, "step_metric") for row in rows]
+    (batch,) = stream_values(ledger, [run.id])
+    values = [None if math.isnan(value) else value for value in batch.value]
+    exported = list(zip(batch.step, batch.name, values, strict=True))
     assert exported == documented_rows(130)
-    assert [row[1] for row in next(stream_entries(ledger, run.id, "block"))] == [0, 100]
+    assert [row[1] for row in next(stream_rows(ledger, BLOCKS, [run.id]))] == [0, 100]
     assert ledger.row_counts({run.id: 130}) == {run.id: 3 * 130 + 2}
     assert validate_runs(ledger, [run]).success
 
