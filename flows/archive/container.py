@@ -19,6 +19,7 @@ file can change its checksum too.
 from __future__ import annotations
 
 import hashlib
+import os
 import re
 import shutil
 import stat
@@ -101,8 +102,12 @@ def is_allowed(name: str) -> bool:
 
 def files_in(folder: Path) -> dict[str, Path]:
     """Return the files below a folder that belong in an archive, by relative path."""
-    paths = {path.relative_to(folder).as_posix(): path for path in sorted(folder.rglob("*"))}
-    return {name: path for name, path in paths.items() if path.is_file() and is_allowed(name)}
+    names: list[str] = []
+    for parent, _, files in os.walk(folder):
+        prefix = Path(parent).relative_to(folder).parts
+        names += filter(is_allowed, ("/".join((*prefix, file)) for file in files))
+    paths = ((name, folder / name) for name in sorted(names, key=lambda name: name.split("/")))
+    return {name: path for name, path in paths if path.is_file()}
 
 
 def pack(folder: Path, target: Path) -> None:

@@ -205,7 +205,7 @@ def _check_private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
         for name, path in container.files_in(top).items()
         if "/versions/files/" not in name
     }
-    if names := [name for name, path in files.items() if paths.are_in(path.read_bytes())]:
+    if names := [name for name, path in files.items() if paths.are_in_file(path)]:
         yield (
             f"a folder of this machine is named in {listed(names)}. If the model needs that path, nobody "
             "else can repeat it: use a relative one, and run the experiments again"

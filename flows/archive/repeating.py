@@ -106,15 +106,13 @@ def repeat(
     Raises:
         UserError: the model cannot be loaded, or lacks a file.
     """
-    planned = {
-        (run.point, run.spec.replicate): run.spec for run in stored_plan(ledger, experiment).runs
-    }
+    planned = {runs.point: runs for runs in stored_plan(ledger, experiment).runs.by_point}
     repetition = Repetition([] if "program" in experiment.config else own_differences(experiment))
     settings: dict[int, ModelSettings] = {}
     frozen: dict[str, str] = {}
     specs = []
     for row in rows:
-        spec = planned[row.point, row.replicate]
+        (spec,) = planned[row.point].only([row.replicate])
         if row.point not in settings:
             settings[row.point] = _runnable_settings(spec, frozen, repetition.libraries)
         # The reviewer's machine may be slower, so the author's time limit does not apply.

@@ -28,18 +28,38 @@ SECRET_NAME = re.compile(
     r"|(kaggle|auth)\.json|rclone\.conf|cookies\.txt|.*_accesskeys\.csv",
     re.IGNORECASE,
 )
-SECRET_TEXT = re.compile(
-    rb"PRIVATE KEY-----|://[^/\s:@]{1,200}:[^/\s@{$*]{1,200}@"
-    rb"|\b(gh[pousr]_|github_pat_|glpat-|xox[abp]-|sk-|hf_)(?=[\w-]{0,200}\d)[\w-]{20}|\bAKIA[0-9A-Z]{16}\b"
-    rb"|\b(?-i:AIza)[\w-]{35}\b|\bmachine\s+\S{1,200}\s+login\s+\S{1,200}\s+password\s"
-    rb"|\btoken[\"']?( *[:=] *[\"']|: )(?=[\w-]{0,200}\d)[\w-]{20,200}([\"']|\r?$)"
-    rb"|[?&]token=[0-9a-f]{32}"  # a link that logs in, as `up` and Jupyter print it
-    rb"|--(passw(or)?d|secret|api-?key|token)[ =](?![{$-])[\w+/-]{6}"
-    rb"|(passw(or)?d|secret|(api|access|secret|private)[_-]?key|(access|auth|api|hub|lab|bot)_?token)[\"']? *"
-    rb"([:=] *[\"'][^\"'\s{$]{6,200}[\"']"
-    rb"|(: |=| = (?=[\w+/-]{0,200}\d))[\w+/-]{8,200}\r?$)",
-    re.IGNORECASE | re.MULTILINE,
-)
+SECRET_TEXTS = {
+    (b"private key",): rb"PRIVATE KEY-----",
+    (b"://",): rb"://[^/\s:@]{1,200}:[^/\s@{$*]{1,200}@",
+    (
+        b"ghp_",
+        b"gho_",
+        b"ghu_",
+        b"ghs_",
+        b"ghr_",
+        b"github_pat_",
+        b"glpat-",
+        b"xox",
+        b"sk-",
+        b"hf_",
+    ): (rb"\b(gh[pousr]_|github_pat_|glpat-|xox[abp]-|sk-|hf_)(?=[\w-]{0,200}\d)[\w-]{20}"),
+    (b"akia", b"aiza"): rb"\bAKIA[0-9A-Z]{16}\b|\b(?-i:AIza)[\w-]{35}\b",
+    (b"machine",): rb"\bmachine\s+\S{1,200}\s+login\s+\S{1,200}\s+password\s",
+    (b"token",): (
+        rb"\btoken[\"']?( *[:=] *[\"']|: )(?=[\w-]{0,200}\d)[\w-]{20,200}([\"']|\r?$)"
+        rb"|[?&]token=[0-9a-f]{32}"  # a link that logs in, as `up` and Jupyter print it
+    ),
+    (b"passw", b"secret", b"key", b"token"): (
+        rb"--(passw(or)?d|secret|api-?key|token)[ =](?![{$-])[\w+/-]{6}"
+        rb"|(passw(or)?d|secret|(api|access|secret|private)[_-]?key|(access|auth|api|hub|lab|bot)_?token)[\"']? *"
+        rb"([:=] *[\"'][^\"'\s{$]{6,200}[\"']"
+        rb"|(: |=| = (?=[\w+/-]{0,200}\d))[\w+/-]{8,200}\r?$)"
+    ),
+}
+"""Each pattern, under the words of which a match contains at least one, in lower case.
+
+The patterns search only a few megabytes in a second, so the words are looked for first.
+"""
 
 
 def is_secret(name: str, content: bytes) -> bool:
@@ -48,7 +68,12 @@ def is_secret(name: str, content: bytes) -> bool:
     >>> [is_secret("a.py", text) for text in (b"api_key = 'sk-123456'", b"api_key = environ['K']")]
     [True, False]
     """
-    return bool(SECRET_NAME.fullmatch(Path(name).name) or SECRET_TEXT.search(content))
+    lowered = content.lower()
+    return bool(SECRET_NAME.fullmatch(Path(name).name)) or any(
+        re.search(pattern, content, re.IGNORECASE | re.MULTILINE)
+        for words, pattern in SECRET_TEXTS.items()
+        if any(word in lowered for word in words)
+    )
 
 
 class LocalPaths:
@@ -80,3 +105,8 @@ class LocalPaths:
         """Return whether a file's content mentions one of the local folders."""
         is_likely = any(name.encode() in content for name in self._names)
         return is_likely and bool(self._pattern.search(content.decode(errors="replace")))
+
+    def are_in_file(self, path: Path) -> bool:
+        """Return whether a file mentions one of the local folders. It is read some lines at a time."""
+        with path.open("rb") as file:
+            return any(map(self.are_in, iter(lambda: file.read(2**20) + file.readline(), b"")))

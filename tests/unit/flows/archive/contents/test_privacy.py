@@ -1,8 +1,12 @@
 """Which files seem to hold a secret."""
 
+from pathlib import Path
+
 import pytest
 
-from quorumlab.flows.archive.contents.privacy import is_secret
+from quorumlab.flows.archive.contents.privacy import LocalPaths, is_secret
+
+TOKEN_STARTS = ("gho_", "ghu_", "ghs_", "ghr_", "github_pat_", "glpat-", "xoxb-", "SK-", "hf_")
 
 
 @pytest.mark.parametrize(
@@ -17,6 +21,12 @@ from quorumlab.flows.archive.contents.privacy import is_secret
         ("token: madeup00madeup00madeup", True),
         ("MLflow     http://127.0.0.1:5000/?token=" + "0a" * 16, True),
         ("machine example.org login a password b", True),
+        ("-----BEGIN RSA PRIVATE KEY-----", True),
+        ("postgresql://ann:madeUp@db/x", True),
+        ("AKIA" + "X1" * 8, True),
+        ("AIza" + "x" * 35, True),
+        ("bash m.sh --secret madeUp12345", True),
+        *((start + "x1" * 10, True) for start in TOKEN_STARTS),
         ("token = next_token_of_the_ring_2", False),
         ("password = read_password", False),
         ("end_token = 'endoftext'", False),
@@ -31,3 +41,14 @@ def test_secret_is_told_by_its_usual_name():
     secrets = ["kaggle.json", "pgpass.conf", "_netrc", ".env.local", "a/service-account-1.json"]
     others = ["auth.py", "service.yaml", "keys.csv", "environment.yml"]
     assert [name for name in secrets + others if is_secret(name, b"")] == secrets
+
+
+@pytest.mark.parametrize("before", [0, 2**20 - 5, 3 * 2**20])
+def test_local_folder_is_found_anywhere_in_a_large_file(tmp_path, before):
+    folder = Path("/study/shop")
+    paths = LocalPaths({folder: "."})
+    file = tmp_path / "large"
+    file.write_bytes(b"\n" * before + f"{folder}/a.csv".encode())
+    assert paths.are_in_file(file)
+    file.write_bytes(b"\n" * before + f"{folder}ping".encode())
+    assert not paths.are_in_file(file)
