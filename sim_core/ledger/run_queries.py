@@ -10,7 +10,7 @@ Each part is read in a transaction of its own, so that none reaches the time lim
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 
 from sqlalchemy import ColumnElement, Text, cast, exists, func, select
@@ -21,6 +21,7 @@ from quorumlab.sim_core.ledger.experiments import (
     LINKS,
     OWN_COLUMNS,
     ExperimentTables,
+    among,
     in_parts,
 )
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
@@ -100,6 +101,17 @@ def has_run(ledger: ExperimentTables, name: str, *conditions: ColumnElement[bool
     first = select(LINKS.run).select_from(LINKED_RUNS).where(LINKS.experiment == name, *conditions)
     with ledger.reading() as connection:
         return connection.execute(first.limit(1)).first() is not None
+
+
+def are_stored(ledger: ExperimentTables, keys: Mapping[int, str]) -> bool:
+    """Return whether the ledger has attempts with all these numbers and run keys."""
+    stored = select(RUNS.c.id, RUNS.c.run_key)
+    with ledger.reading() as connection:
+        for part in in_parts(list(keys)):
+            rows = connection.execute(stored.where(among(RUNS.c.id, part))).all()
+            if len(rows) < len(part) or any(keys[number] != key for number, key in rows):
+                return False
+    return True
 
 
 def run_of_each_point(ledger: ExperimentTables, name: str) -> list[RunRow]:

@@ -9,6 +9,8 @@ from functools import cached_property
 from operator import is_
 from typing import TYPE_CHECKING, Any
 
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.run_queries import are_stored
 from quorumlab.sim_core.results.frame import Frame, result_names
 from quorumlab.sim_core.results.means.intervals import (
     Interval,
@@ -23,6 +25,7 @@ from quorumlab.sim_core.results.series.steps import steps_frame, with_settings
 from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings.metrics.meanings import Definition
+from quorumlab.sim_core.system.folders.workspace import existing_workspace
 from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:
@@ -136,8 +139,26 @@ class ExperimentResults:
 
     @cached_property
     def steps(self) -> pd.DataFrame:
-        """Per-step metrics of all runs, loaded on first access; see `steps_frame`."""
+        """Per-step metrics of all runs, loaded on first access; see `steps_frame`.
+
+        Raises:
+            UserError: the runs have been deleted since these results were read.
+        """
+        self.expect_stored()
         return with_settings(steps_frame(self._ledger, self.records), self.records)
+
+    def expect_stored(self) -> None:
+        """Check that the ledger still has the runs, since other runs get the numbers of deleted ones.
+
+        Raises:
+            UserError: the runs or their workspace have been deleted.
+        """
+        existing_workspace(self._ledger.workspace)
+        if not are_stored(self._ledger, {run.number: run.run_id for run in self.records}):
+            raise UserError(
+                "runs of these results have been deleted from the workspace, so their steps cannot be read",
+                advice="Load the experiment again, or run it again if it has been deleted",
+            )
 
     @cached_property
     def warnings(self) -> list[Doubt]:

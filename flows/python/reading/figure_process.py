@@ -84,12 +84,12 @@ def _end_with(driver: Connection) -> None:
 
 
 def _drawn(function: str, results: Results, request: Request, title: str) -> Drawn:
-    frames = {name: getattr(results, name).copy() for name in ("runs", "steps", "points")}
+    own = replace(results, runs=results.runs.copy(), points=results.points.copy())
     notes: list[str] = []
     _seed_everything()
     try:
         with noting_warnings(notes), paper_style(request.project):
-            picture, caption = called(function, request.project, replace(results, **frames))
+            picture, caption = called(function, request.project, own)
             drawn = _of_picture(picture, title)
     except (Exception, SystemExit) as error:  # noqa: BLE001 - the driver shows it as a warning
         return Drawn(warnings=[_with_traceback(error, request.project)])

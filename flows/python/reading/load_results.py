@@ -95,10 +95,7 @@ def load(
         >>> results.state, results.runs["max(queue)"].size
         ('finished', 30)
     """
-    from quorumlab.sim_core.results.views.plain_tables import (  # imports pandas
-        points_frame,
-        steps_with_plain_names,
-    )
+    from quorumlab.sim_core.results.views.plain_tables import points_frame  # imports pandas
 
     with opened(chosen_workspace(workspace)) as (opened_workspace, ledger):
         name = experiment_called(ledger, name)
@@ -130,7 +127,6 @@ def load(
             opened_workspace.experiment(name),
             config,
             results.runs,
-            steps_with_plain_names(results.steps, results.records),  # read while the ledger is open
             points_frame(results),
             results,
             conclude,

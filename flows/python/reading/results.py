@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -75,9 +76,6 @@ class Results(RunData, ResultCharts):
     runs: pd.DataFrame = field(repr=False)
     """A row for each run: the label and values of its point, its replicate number, its state, its
     latest hash in the ledger, its metrics, and the outcomes of the answer."""
-    steps: pd.DataFrame = field(repr=False)
-    """A row for each run and step. The last columns contain the swept parameters again, under their
-    names without the prefix `parameters.`."""
     points: pd.DataFrame = field(repr=False)
     """A row for each point and metric or outcome, with the number of runs, the mean, its 95 % confidence
     interval and the standard deviation. A point with a failed run has only the number."""
@@ -101,6 +99,17 @@ class Results(RunData, ResultCharts):
         """
         answer = self._conclude().answer
         return "\n".join([answer.heading, *answer.texts])
+
+    @cached_property
+    def steps(self) -> pd.DataFrame:
+        """A row for each run and step, which is read from the workspace on first use.
+
+        The last columns contain the swept parameters again, under their names without the prefix
+        `parameters.`.
+        """
+        from quorumlab.sim_core.results.views.plain_tables import steps_with_plain_names
+
+        return steps_with_plain_names(self._results.steps, self._results.records)
 
     @property
     def means(self) -> pd.DataFrame:
@@ -503,6 +512,7 @@ class Results(RunData, ResultCharts):
         )
         history = self._history.as_reported()  # the question chooses its own outcomes
         if directed(metrics).keys() - metric_names(history.records):
+            self._results.expect_stored()
             with opened(self.folder.parents[1]) as (_, ledger):
                 history = history.with_records(with_expressions(ledger, history.records, metrics))
                 expect_named(ledger, history.records, metrics)
@@ -573,6 +583,7 @@ class Results(RunData, ResultCharts):
         runs = runs_of_whole_points(self._results.records)
         if not runs:
             raise UserError(f"every point of {self.name} lacks results, so there are no bands")
+        self._results.expect_stored()
         with opened(self.folder.parents[1]) as (_, ledger):
             expect_known("series", [series], list(stored_series(ledger, runs)))
             series_bands = read_bands(

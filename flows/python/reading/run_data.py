@@ -7,11 +7,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from warnings import warn
 
-from quorumlab.sim_core.built_in.adapter.sources import Source, top_sources
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.text.messages import expect_known
 
 if TYPE_CHECKING:
@@ -88,7 +88,8 @@ class RunData:
         step_list = (
             None if steps is None else list(steps if isinstance(steps, Iterable) else [steps])
         )
-        return tables.frame(columns, points, step_list)
+        with many_reads():
+            return tables.frame(columns, points, step_list)
 
     def arrays(self, name: str, *, points: Sequence[str] | None = None) -> pd.DataFrame:
         """Return a row for each finished run, with one of its arrays in the column `array`.
@@ -181,6 +182,8 @@ class RunData:
             True
         """
         import pandas as pd
+
+        from quorumlab.sim_core.built_in.adapter.sources import Source, top_sources  # imports Numba
 
         run = self._run(run_id)
         last = run.steps - 1 if last_step is None else min(last_step, run.steps - 1)

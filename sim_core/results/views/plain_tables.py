@@ -20,11 +20,13 @@ from quorumlab.sim_core.results.frame import ABSENT, Frame
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.views.batch_rows import Collections, column_of, n_steps, seed_name
+from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.points.derived import overlap
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.names import RESERVED, RESOURCES, stored_name
 
 
+@many_reads()
 def rows_frame(workspace: Path, results: ExperimentResults) -> pd.DataFrame:
     """Return a row for each finished run: the columns of `batch_run`, the part and other results."""
     runs = sorted(results.records, key=attrgetter("replicate"))
@@ -88,11 +90,11 @@ def points_frame(results: ExperimentResults) -> pd.DataFrame:
 
 
 def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the steps with added columns for the factors by their plain names, and the part."""
+    """Return a copy of the steps with columns for the factors by their plain names, and the part."""
     frame = Frame(records)
     added = frame.select([*frame.plain_factors(steps.columns), *frame.part], taken=steps.columns)
     if added.empty:
-        return steps
+        return steps.copy()
     runs = pd.MultiIndex.from_tuples([(run.label, run.replicate) for run in records])
     rows = runs.get_indexer(pd.MultiIndex.from_frame(steps[["label", "replicate"]]))
     return pd.concat([steps, added.take(rows).set_axis(steps.index)], axis="columns")
