@@ -25,7 +25,7 @@ from quorumlab.sim_core.settings.metrics.expressions import parse_expression, pa
 from quorumlab.sim_core.settings.metrics.names import stored_name
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import installed_program
-from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
+from quorumlab.sim_core.text.messages import counted, expect_known, listed, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.files.result_folder import PAGE, SPREADSHEET
@@ -112,6 +112,8 @@ def places_of_results(outcome: Outcome, session: Session, link: Callable[[str], 
             lines.append(f"{title:<12} {_relative_path(session.folder / name)}")
     if outcome.figure is not None:
         lines.append(f"{'plot':<12} {_relative_path(outcome.figure)}")
+    if others := [figure.name for figure in outcome.figures[1:]]:
+        lines.append(f"{'':<12} and {listed(others)} beside it")
     pages: dict[str, str | None] = {}
     if REPORT in session.pages:
         pages["dashboard"] = session.pages[REPORT]

@@ -210,7 +210,8 @@ class Terminal(ProgressListener):
             self._done = before + sum(point_counts.done_steps for point_counts in counts.values())
             self._tenth = 10 * self._done // self._total
             size = {"point": len(plan.labels), "run": self._n_runs, "step": self._total}
-            if any(runs.pattern.steps == OPEN for runs in plan.runs.by_point):
+            is_open = any(runs.pattern.steps == OPEN for runs in plan.runs.by_point)
+            if is_open or self._total == self._n_runs:
                 del size["step"]  # each run then has the same share of the bars
             self._unit = "steps" if "step" in size else "runs"
             n_done = self._done if "step" in size else self._n_ended

@@ -203,8 +203,10 @@ def _programs() -> dict[str, str]:
 def unreadable(file: Path, error: Exception) -> ConfigurationError:
     """Return the error for a YAML file that cannot be read."""
     reason = str(error).replace(f'in "{file}", ', "at ")
-    is_formula = isinstance(error, GrammarParseError) and START.search(str(error.value))
-    advice = f". {NEEDS_QUOTES}" if is_formula else ""
+    advice = ""
+    if isinstance(error, GrammarParseError) and START.search(str(error.value)):
+        reason = f"{error.full_key}: {error.value} cannot be read"
+        advice = f". {NEEDS_QUOTES}"
     if isinstance(error, MarkedYAMLError):
         advice = f". {YAML_RULES}"
     return ConfigurationError(f"{in_project(file)}: {shortened(reason, MAX_REASON)}{advice}")

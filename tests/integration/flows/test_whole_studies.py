@@ -202,7 +202,9 @@ def test_pasted_arithmetic_is_refused_and_its_advice_works():
 def test_formula_in_a_file_says_that_it_needs_quotes():
     study = "# @package _global_\nparameters:\n  size: 9\n  area: ${calc:sqrt(${.size})}\n"
     write({"conf/study/root.yaml": study})
-    with pytest.raises(ConfigurationError, match=r"needs quotes, as in \$\{calc:'sqrt"):
+    with pytest.raises(
+        ConfigurationError, match=r"area: \S+ cannot be read.* needs quotes, as in \$\{calc:'sqrt"
+    ):
         composed("+study=root")
     write({"conf/study/root.yaml": study.replace("sqrt(${.size})", "'sqrt(${.size})'")})
     assert composed("+study=root")[0].parameters["area"] == 3

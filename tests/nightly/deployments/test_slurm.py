@@ -128,7 +128,7 @@ def test_script_of_earlier_releases_goes_on_only_while_it_stores_something(slurm
     job = slurm.login(
         f"sbatch --parsable -c2 {ROOT}/deployments/ray/quorumlab.sbatch {words}"
     ).strip()
-    slurm.wait(job, lambda: "50 % of the steps" in slurm.output(job))
+    slurm.wait(job, lambda: "50 % of the" in slurm.output(job))
     (slurm.project / "model.py").write_text("an edit")
     slurm.login(f"scancel --full --signal=USR1 {job}")  # to all of its processes
     slurm.wait(job, lambda: slurm.output(job).count("simulating") == 2)

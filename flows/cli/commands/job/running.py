@@ -91,7 +91,9 @@ class _Reporter(Terminal):
         self._next_report_at = time.monotonic() + REPORT_SECONDS
         parts = [] if is_last else [self._stage_text]
         if self._n_runs:
-            parts.append(f"{100 * self._done // self._total} % of the steps, {self._runs_ended()}")
+            parts.append(
+                f"{100 * self._done // self._total} % of the {self._unit}, {self._runs_ended()}"
+            )
         self.record.text = ", ".join(parts)
         try:
             self.job.note(self.record)
