@@ -16,6 +16,7 @@ from quorumlab.sim_core.answers.sweeps.clauses import condition_in_words
 from quorumlab.sim_core.answers.tables import FAILED, ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.pairing import mean_of
+from quorumlab.sim_core.inference.sweeps.curve_claims import Condition
 from quorumlab.sim_core.inference.sweeps.effect import (
     MAX_PANELS,
     FactorEffect,
@@ -211,18 +212,24 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
     across = layout.factors[column]
     others = [layout.factors[axis] for axis in hidden]
     width = len(across.levels)
-    groups: list[list[str]] = [[] for _ in range(len(down.levels) * width)]
+    groups: list[dict[tuple[int, ...], str]] = [{} for _ in range(len(down.levels) * width)]
     for label, codes in zip(layout.labels, layout.codes, strict=True):
-        groups[codes[row] * width + codes[column]].append(label)
-    size = math.prod(len(other.levels) for other in others)
-    means = [_mean_of_group(first, group, size) for group in groups]
+        groups[codes[row] * width + codes[column]][tuple(codes[hidden].tolist())] = label
+    # Means over different mixes of points cannot be compared.
+    shared = sorted(set.intersection(*(set(group) for group in groups if group)))
+    if not shared:
+        return _along_lines(sweep, first)
+    means = [
+        _mean_of_group(first, [group[key] for key in shared if group], len(shared))
+        for group in groups
+    ]
     values = [mean.value for mean in means]
     text = partial(GroupMean.text, form=table_format(values))
     columns = [
         TableColumn(across.text(level), means[place::width], text)
         for place, level in enumerate(across.levels)
     ]
-    over = f" over all {some([other.short_name for other in others])}" if others else ""
+    over = _over(layout, others, shared)
     if others and first.column.is_estimate:
         over = f", averaged{over}"
     elif others and first.column.is_derived:
@@ -238,6 +245,21 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
         title + _on_missing(means),
         [TableColumn(down.short_name, down.levels, down.text), *columns],
         means=[values[start : start + width] for start in range(0, len(values), width)],
+    )
+
+
+def _over(layout: Layout, factors: Sequence[Factor], codes: Sequence[tuple[int, ...]]) -> str:
+    """Describe the values of some factors that a mean covers, given as level codes."""
+    if not factors:
+        return ""
+    names = some([factor.short_name for factor in factors])
+    if len(codes) == math.prod(len(factor.levels) for factor in factors):
+        return f" over all {names}"
+    if len(factors) > 1:
+        return f" over the values of {names} that all cells have"
+    levels = tuple(factors[0].levels[code] for (code,) in codes)
+    return (
+        f" over the points where {condition_in_words(layout, Condition(factors[0].name, levels))}"
     )
 
 
