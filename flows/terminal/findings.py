@@ -27,7 +27,7 @@ FEWEST_STATEMENTS = 3
 """The minimum number of statements that remain when an answer is shortened."""
 FEWEST_LINES = 8
 """The minimum number of lines allowed for the table that illustrates an answer."""
-MOST_LINES = 22
+MOST_LINES = 23
 """The maximum number of lines allowed for the table that illustrates an answer."""
 MAX_SENTENCES = 3
 """An answer with more sentences than this is summarised in a table."""

@@ -179,6 +179,8 @@ def _mean(metric: str, interval: Interval, unit: str) -> Claim:
 def _of_one_point(report: Report, names: Names) -> Iterator[Statement]:
     for metric, interval in report.distributions.means.items():
         column = report.outcomes.columns[metric]
+        if not column.is_told:  # the table has it
+            continue
         unit = "measurement" if column.batch_sizes else "run"
         subject = as_subject(column.words) + (
             "" if report.outcomes.are_at_last_step else when(column)

@@ -34,6 +34,7 @@ from quorumlab.sim_core.answers.statements import (
     text_of,
 )
 from quorumlab.sim_core.answers.sweeps import sentences
+from quorumlab.sim_core.answers.sweeps.best import on_best_curve
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.ranking import Ranking
@@ -85,12 +86,13 @@ def answer_of_sweep(
         step = when(response.column) if is_mixed else ""
         is_brief = length > ROOM_FOR_DETAILS
         views = report.views_of(response)
+        of_curves = on_best_curve(sweep, response, ranking, names) if ranking else []
         for view in views[:MAX_VIEWS]:
             statements.append(of_view(view, step, names, is_brief=is_brief))
             length += len(of_view(view, step, PLAIN, is_brief=is_brief).text)
         if response.has_sentence and not views:
             clauses = sentences.on_response(sweep, response, step, is_brief=is_brief)
-            best = ranking if is_ranked else None
+            best = ranking if is_ranked and not of_curves else None
             statements.append(of_response(sweep, response, clauses, names, best))
             length += len(of_response(sweep, response, clauses, PLAIN, best).text)
         is_sliced = bool(views) and all(view.where for view in views)
@@ -99,8 +101,8 @@ def answer_of_sweep(
             has_groups = True
             statements.append(Statement(text, lead=response.column.words))
             length += len(text)
-        if ranking and (views or not is_ranked):
-            statements.append(of_ranking(ranking, names))
+        if ranking and (views or of_curves or not is_ranked):
+            statements += of_curves or [of_ranking(ranking, names)]
             length += len(ranking_sentence(ranking))
             is_ranked = True
     omitted = [

@@ -115,6 +115,10 @@ def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tu
         aside = f"{values[1]}, against {located_means[0]}" if values else ""
         highest = "is highest or nearly so" if claim.has_close_rival else "is highest"
         return f"{highest} with {name} {factor.text(claim.turn)}", aside
+    if len(values) > 2:  # the slices do not confirm where the mean curve turns
+        first, turn, _ = claim.landmarks
+        verb = "rises and then falls" if turn.value > first.value else "falls and then rises"
+        return f"{verb}{slightly} with {name}", ", ".join(located_means)
     verb = _without_direction(factor, has_waves=claim.has_waves)
     ends = "from {} to {}".format(*located_means) if located_means else ""
     return f"{verb}{slightly} with {name}", means_of_parts(factor, claim) or ends

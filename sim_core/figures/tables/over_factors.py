@@ -91,7 +91,9 @@ def display_of(subject: Subject) -> Display:
     is_plain = len(subject.entries) == 1 and subject.controls is None
     is_plain = is_plain and not subject.estimate.is_asked
     response = subject.source.response(layout, subject.entries[0].name) if is_plain else None
-    has_groups = response is not None and response.groups is not None
+    # A study's own figure of several curves keeps its bands, in which single runs would be lost.
+    is_own = response is not None and bool(response.column.drawing) and len(layout.factors) > 1
+    has_groups = response is not None and response.groups is not None and not is_own
     runs = subject.single_runs
     runs = runs[~is_infinite(runs["value"])]
     widths = (high - low)[~np.isnan(high - low)]

@@ -401,6 +401,8 @@ class _Describer:
         places = landmarks_of(shape, curve.judged.values)
         if turn is not None:
             places[1] = curve.levels.index(turn)
+        elif kind.shape in TURNS and is_average and not is_pieced:  # the mean curve has the turn
+            places = landmarks_of(kind.shape, curve.judged.values)
         levels = [curve.levels[place] for place in places]
         quoted = curve.quoted(places)
         claim = CurveClaim(

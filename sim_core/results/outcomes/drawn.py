@@ -4,6 +4,7 @@
     `y: max(ill) / size`            that value, which is computed if it is no outcome yet
     `y: state`, a category          the outcomes that were chosen for its values
     `x: step, y: 100 * ill`         the outcomes that were chosen for `ill`, such as its peak
+    the same, with only one point   also the first value, if the last one was chosen
     `y: each(waits), kind: box`     the mean of each run's items
 
 The other outcomes stay in all tables. See `Meanings.is_told` for those that still get a sentence.
@@ -50,7 +51,8 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
     ]
     evaluated = runs
     of_lists = [outcome for outcomes in means.values() for outcome in outcomes]
-    wanted = dict.fromkeys([*final, *(outcome.name for outcome in of_lists)])
+    starts = _starts(runs, [name for name in meanings.figures if name not in (*final, *means)])
+    wanted = dict.fromkeys([*final, *(outcome.name for outcome in (*of_lists, *starts.values()))])
     for name in (name for name in wanted if name not in known):
         evaluated = _with_value(ledger, evaluated, name)
     names = metric_names(evaluated)
@@ -62,7 +64,9 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
     drawings_of: dict[str, tuple[Drawing, ...]] = {}
     for name, drawings in meanings.figures.items():
         outcomes = _made_of(_operands(name), chosen)
-        if name in means:
+        if name in starts and _varies(evaluated, starts[name].name):  # a fixed start is no result
+            outcomes.insert(0, starts[name])
+        elif name in means:
             outcomes = [outcome for outcome in means[name] if outcome.name in names]
         elif name in final and name in names:
             outcome = meanings.outcome(name) or Outcome(name, name, is_given=True)
@@ -74,10 +78,11 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
             drawings_of[outcome.name] = *drawings_of.get(outcome.name, ()), *drawings
     if not drawn:
         return runs
+    first = [drawn[name] for name in dict.fromkeys([*meanings.defined, *drawn]) if name in drawn]
     return with_chosen(
         evaluated,
         [run.metrics for run in evaluated],
-        outcomes=(*drawn.values(), *(outcome for outcome in chosen if outcome.name not in drawn)),
+        outcomes=(*first, *(outcome for outcome in chosen if outcome.name not in drawn)),
         added=(*meanings.added, *(name for name in names if name not in known)),
         drawn=drawings_of,
     )
@@ -105,6 +110,23 @@ def _lists_of(name: str, drawings: Sequence[Drawing], runs: Sequence[RunRecord])
         return []
     returned = {metric for run in runs if run.horizon == 1 for metric in run.courses}
     return [operand for operand in _operands(name) if operand in returned]
+
+
+def _starts(runs: Sequence[RunRecord], series: Sequence[str]) -> dict[str, Outcome]:
+    """Return the first value of each series that a single point would describe by its last alone."""
+    meanings = meanings_of(runs)
+    if len({run.label for run in runs}) > 1:
+        return {}
+    return {
+        name: Outcome(f"{name}[0]", name, words=f"the first value of {name}", detail="first value")
+        for name in series
+        if [each for each in meanings.outcomes if each.metric == name] == [Outcome(name, name)]
+        and any(name in run.courses for run in runs)
+    }
+
+
+def _varies(runs: Sequence[RunRecord], name: str) -> bool:
+    return len({run.metrics.get(name) for run in runs} - {None}) > 1
 
 
 def _mean_of_items(name: str) -> Outcome:

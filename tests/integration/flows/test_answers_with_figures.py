@@ -174,3 +174,19 @@ def test_distribution_of_a_list_stands_for_its_mean(trial, y):
     means = runs["sizes"].explode().groupby(runs["dose"]).mean()
     assert [means[0], means[2]] == quoted(r"sizes[^\n]* rises with dose", said)
     assert "sizes = 1" not in said
+
+
+def test_single_curve_is_described_by_both_its_ends():
+    model = "def run(seed=0):\n    return {'q': [90 + seed - k for k in range(30)], 'n': 3}"
+    study = "model: q.py:run\nexperiment: {seeds: [1, 3]}\nfigures: {f: {x: step, y: q}}"
+    write({"q.py": model, "conf/study/ends.yaml": study})
+    done = attempt("+study=ends", "experiment.name=ends", "output.tables=true")
+    first, last = (line for line in done.out.splitlines() if line.startswith("•"))
+    assert "the first value of q is 92" in first
+    assert "q at the last step is 63" in last
+
+
+def test_named_outcome_comes_before_the_others_of_its_figure():
+    figures = "figures: {f: {x: size, y: [cost, twice], facet: outcome}}"
+    first, *_ = sentences("first", SWEEP, figures, "outcomes: {twice: 2 * cost}")
+    assert first.startswith("twice rises with size")

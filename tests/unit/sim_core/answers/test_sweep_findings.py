@@ -1,0 +1,43 @@
+"""The answer of a sweep states what its figure shows."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.sweeps.tables import glance_at
+from quorumlab.sim_core.settings.figures import drawings_in
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
+from tests.support.statistics.sweeps import grid, report_of, runs_of
+
+
+def test_curves_are_ranked_where_they_differ():
+    rng = np.random.default_rng(1)
+    slopes = {"fixed": 10, "jitter": 12, "slow": 15}
+
+    def cost(k, clients, rule):
+        return 13 + k + slopes[rule] * (clients - 1) * rng.normal(1, 0.001)
+
+    meanings = Meanings(figures=drawings_in({"f": {"x": "clients", "y": "y", "color": "rule"}}))
+    runs = runs_of(cost, grid(clients=[1, 5, 10], rule=list(slopes)))
+    report = report_of([replace(run, meanings=meanings) for run in runs], metrics=("y:lower",))
+    (best,) = [text for text in answer_of(report).texts if "lowest" in text]
+    assert best.startswith("where clients is 10, clients-10_rule-fixed has the lowest mean y (105)")
+
+
+def test_peak_of_the_mean_curve_is_not_quoted_as_a_rise():
+    def height(k, a, b):  # the second curve may peak earlier
+        return [0, 6, 9, 4, 1][a] + (b == 2 and a == 1) * (4 + 2.7 * (k - 2))
+
+    first, *_ = answer_of(report_of(runs_of(height, grid(a=range(5), b=[1, 2])))).texts
+    assert first.startswith("y rises and then falls with a on average (0 at 0, 9 at 2, 1 at 4)")
+
+
+def test_table_averages_only_over_values_that_all_its_cells_have():
+    points = grid(s=range(4), size=[10, 20, 30], start=[1, 2]) + grid(
+        s=range(4), size=[20, 30], start=[9]
+    )
+    runs = runs_of(lambda k, s, size, start: 100 * s + size + start + k / 10, points, 3)
+    table = glance_at(report_of(runs).sweep, {})
+    assert "over the points where start is 1 or 2" in table.title
+    assert np.allclose(table.means[0], [11.6, 21.6, 31.6])
