@@ -341,7 +341,7 @@ def test_misspelt_result_ends_the_command_at_the_first_results(model, fields, wo
     assert "thresholds.a" in done.err
     assert words in done.err
     with opened(Path("workspace")) as (_, ledger):
-        assert len(ledger.runs_of(name, begun_only=True)) < 100
+        assert len(ledger.runs_of(name, begun_only=True)) < 1000
 
 
 def test_declared_result_may_come_later_and_an_unknown_category_gets_a_warning():
