@@ -61,7 +61,8 @@ class Reimport:
         self._model = model
         self.is_usable = True
         """False if runs need new interpreters, because the model cannot be imported again here."""
-        self._files = files_being_written()
+        self.files = files_being_written()
+        """The files that are open for writing between two runs."""
         self._main = sys.modules["__main__"]
         self._streams = {name: getattr(sys, f"__{name}__") for name in STREAMS}
         self._sought_elsewhere: set[str] = set()
@@ -106,7 +107,7 @@ class Reimport:
             return self.clean_up()
         gc.collect()
         freeze_objects()  # or each collection would look through the libraries and their caches
-        return files_being_written() <= self._files
+        return files_being_written() <= self.files
 
     def find_spec(self, name: str, *_: Any, **__: Any) -> None:
         """Note a late import that could depend on the run, since a known library remembers what it finds.

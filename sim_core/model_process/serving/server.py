@@ -168,12 +168,11 @@ def answer_and_forget(
     model: Target, request: Request, responses: IO[bytes], shared: Reimport
 ) -> None:
     """Answer in this process, and clean up for the next run. If that is not possible, end."""
-    before = files_being_written()
     last = answer(model, request, responses)
     with opened.unnoticed():
         is_clean = shared.clean_up()
     if not is_clean:
-        finish_and_exit(last, responses, before, is_server=True)
+        finish_and_exit(last, responses, shared.files, is_server=True)
     if request.get("is_protected"):  # only now, since an exit handler may write a file too
         end_protection()
     opened.forget_accesses()
