@@ -173,7 +173,7 @@ class RunFolder:
         opened = replace(opened, missed=(), listed=())  # the run may still write there
         opened = opened.with_targets(self._checkout)
         expect_no_other_writer(self._checkout, opened, self._began_ns)
-        self._note_use(opened, for_later)
+        self._note_use(opened, self._checkout.read_files().difference(for_later))
         self._note_inputs(opened, ())
         for path in map(Path, opened.appended):
             first = self._checkout.first.get(path, Content(0, UNCHECKED))
@@ -197,9 +197,8 @@ class RunFolder:
         """
         checkout = self._checkout
         opened = opened.with_targets(checkout)
-        self._note_use(opened)
-        checkout.note_written(opened.written)
-        changes = checkout.changes()
+        read, changes = checkout.after_run(opened.written)
+        self._note_use(opened, read)
         self._loaded.is_clean = checkout.was_untouched
         if not changes and not self.manifest and self._inputs.is_covered(opened):
             if not self._is_dry:
@@ -263,12 +262,9 @@ class RunFolder:
         if TOO_MANY in self.manifest.values():
             self.beyond["reaches_out"] = True
 
-    def _note_use(self, opened: Opened, for_later: Collection[str] = ()) -> None:
+    def _note_use(self, opened: Opened, read: frozenset[str]) -> None:
         # A run whose first steps were unobserved stays so.
         events = None if self._earlier is None else opened.used
-        read = self._checkout.read_files()
-        if for_later:
-            read = read.difference(for_later)
         self.used = self._usage.record(events, read, self._earlier or NOTHING)
         self.beyond = joined(self.beyond, self._loaded.beyond_files(opened.used or ()))
 

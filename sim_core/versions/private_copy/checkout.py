@@ -20,8 +20,8 @@ The order of events:
 
 1. `Checkout` places each entry, and keeps its *stamp*: its mode, inode, size and times.
 2. `edit` gives the files that hold parameters their content for the next run.
-3. After the run, `changes` compares the stamps. That finds the files of any program, also of one in R or
-   C that no Python could watch. `read_files` learns from access times which files were read.
+3. `after_run` compares the stamps. That finds the files of any program, also of one in R or C that no
+   Python could watch. It also learns from access times which files were read.
 4. `reset` removes what is new, and places again what was changed or removed.
 
 The copy has real files, and no links to the user's, because a run would write through a link, hard or
@@ -44,7 +44,7 @@ import stat
 import tempfile
 import time
 from collections import defaultdict
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping
 from fnmatch import fnmatch
 from functools import cached_property
 from itertools import islice
@@ -71,6 +71,7 @@ from quorumlab.sim_core.versions.private_copy.stamps import (
     Stamp,
     stamp_of,
     stamped,
+    statuses_of,
     tree_of,
     unread_time_ns,
     was_accessed,
@@ -136,12 +137,12 @@ class Checkout:
         self.held: set[Path] = set()
         """Files that the model keeps open to append to. A reset shortens them in place."""
         self.was_untouched = False
-        """Whether the last call of `changes` found nothing to undo."""
+        """Whether `changes` or `after_run` has last found nothing to undo."""
         self._entries: dict[Path, dict[str, Entry]] = defaultdict(dict)
         self._files: dict[Path, File] = {}
         self._stamps: dict[str, dict[str, Stamp]] = {}
         """The stamps of what was placed, by folder and name. The empty name stands for the folder itself."""
-        self._watched: list[tuple[str, Stamp]] | None = None
+        self._watched: dict[str, Stamp] | None = None
         """The stamps by path, without those of links: to change a link, a run must change its folder."""
         self._from_import: dict[Path, bytes] = {}
         self._edited: dict[Path, bytes] = {}
@@ -186,15 +187,23 @@ class Checkout:
         """Return whether each run finds something at a path."""
         return path.name in self._stamps.get(str(path.parent), ())
 
-    def note_written(self, paths: Iterable[str]) -> None:
-        """Make sure that these files count as changed. On Windows, a write may leave a stamp as it was."""
-        for path in () if IS_UNIX else map(Path, paths):
+    def after_run(self, written: Collection[str]) -> tuple[frozenset[str], list[Path]]:
+        """Return `read_files` and `changes`. After most runs, one look at each file tells both."""
+        stamps = self._watched_stamps()
+        statuses = statuses_of(stamps)
+        read = self.read_files(statuses)
+        if not written and list(map(stamped, statuses.values())) == list(stamps.values()):
+            self.was_untouched = True
+            return read, []
+        # On Windows, a write may leave a stamp as it was.
+        for path in () if IS_UNIX else map(Path, written):
             if path in self.first and path.is_file() and self.is_private(path):
                 os.utime(path, ns=(self._unread_ns, time.time_ns()))
+        return read, self.changes()
 
     def changes(self) -> list[Path]:
         """Return the files, folders and links that were made or changed since the last `reset`."""
-        touched = [] if self._is_as_placed() else list(self._touched(str(self.top)))
+        touched = list(self._touched(str(self.top)))
         self.was_untouched = not touched
         return sorted(found for path in touched for found in tree_of(path))
 
@@ -202,9 +211,10 @@ class Checkout:
         """Return whether no program has read a file of the copy. Ask before you read it."""
         return path.lstat().st_atime_ns == self._unread_ns and self._records_reading
 
-    def read_files(self) -> frozenset[str]:
+    def read_files(self, statuses: Mapping[str, os.stat_result] | None = None) -> frozenset[str]:
         """Return the covered files that a run has read in this copy, as far as access times tell."""
-        if read := [path for path in self._unread if was_accessed(path, self._unread_ns)]:
+        known = statuses or {}
+        if read := [p for p in self._unread if was_accessed(p, self._unread_ns, known.get(p))]:
             self._read |= {self._unread.pop(path) for path in read}
         return self._read
 
@@ -454,19 +464,15 @@ class Checkout:
         else:
             self._stamps[folder][name] = stamp
 
-    def _is_as_placed(self) -> bool:
-        """Return whether every file and folder has its stamp, as after most runs."""
+    def _watched_stamps(self) -> dict[str, Stamp]:
         if self._watched is None:
-            self._watched = [
-                (f"{folder}{os.sep}{name}" if name else folder, stamp)
+            self._watched = {
+                f"{folder}{os.sep}{name}" if name else folder: stamp
                 for folder, known in self._stamps.items()
                 for name, stamp in known.items()
                 if not name or not (stat.S_ISLNK(stamp.mode) or stat.S_ISDIR(stamp.mode))
-            ]
-        try:
-            return all(stamped(os.lstat(path)) == stamp for path, stamp in self._watched)
-        except OSError:
-            return False
+            }
+        return self._watched
 
     def _touched(self, folder: str) -> Iterator[Path]:
         """Yield what is new, changed or gone. Only folders whose time has changed are listed."""

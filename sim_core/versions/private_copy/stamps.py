@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import stat
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -52,10 +52,18 @@ def unread_time_ns() -> int:
     return LONG_AGO_NS if IS_MAC else (time.time_ns() // HOUR_NS - 2) * HOUR_NS
 
 
-def was_accessed(path: str, unread_ns: int) -> bool:
+def statuses_of(paths: Iterable[str]) -> dict[str, os.stat_result]:
+    """Return the status of each path, or nothing if one of them cannot be seen."""
+    try:
+        return {path: os.lstat(path) for path in paths}
+    except OSError:
+        return {}
+
+
+def was_accessed(path: str, unread_ns: int, status: os.stat_result | None = None) -> bool:
     """Return whether a file has been read since it was placed with the access time `unread_ns`."""
     try:
-        return os.lstat(path).st_atime_ns != unread_ns
+        return (status or os.lstat(path)).st_atime_ns != unread_ns
     except OSError:  # the run has removed it, or locked its folder
         return True
 

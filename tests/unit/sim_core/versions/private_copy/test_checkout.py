@@ -51,11 +51,11 @@ def test_change_shows_after_runs_that_changed_nothing(tmp_path):
     copy = Checkout(version, VersionStore(root / "w"))
     file, link = copy.cwd / "data/b", copy.cwd.parent / "outside"
     for path in (file, copy.cwd / "data/new", link):
-        assert (copy.changes(), copy.was_untouched) == ([], True)
+        assert (copy.after_run(())[1], copy.was_untouched) == ([], True)
         if path == link:
             link.unlink()
         path.write_text("2")
-        assert (copy.changes(), copy.was_untouched) == ([path], False)
+        assert (copy.after_run(())[1], copy.was_untouched) == ([path], False)
         copy.reset()
     assert (file.read_text(), link.read_text()) == ("1", "1")
     copy.close()
