@@ -117,7 +117,7 @@ def simulate(
             is_once = first_runs.drop_copies()
             stored = announce_round(session, first_runs_of(round_plan) if is_once else round_plan)
             is_seed_checked = is_seed_checked or stored.has_checked_seed
-            if missing := stored.missing:
+            if missing := stored.missing.without(dispatcher.failed_keys if dispatcher else ()):
                 points: list[Sequence[RunSpec]] = list(missing.by_point)
                 first = points[0][0]
                 if dispatcher is None:
@@ -202,6 +202,8 @@ class _Dispatcher:
         self._adjustments: list[dict[str, Any]] = []
         self._queue = QueueCounts()
         self._failures = Failures(session)
+        self.failed_keys = set[str]()
+        """The runs that have failed in this command, which later rounds do not repeat."""
         self._shown_at = time.monotonic()
         self._has_later_rounds = False
         self._has_open_end = plan.n_in_all is None and method_of(session.config).traits.is_adaptive
@@ -266,6 +268,7 @@ class _Dispatcher:
             total = sum(len(runs) * runs[0].steps for runs in points) + sum(steps_outside)
             self._dispatch(waiting, (steps_outside[0], total), context, early_failure, first_runs)
         self._queue = writer.counts
+        self.failed_keys.update(context.errors)
 
     def _phases(self, waiting: Schedule, context: BatchContext, *, checks_seed: bool) -> Phases:
         from quorumlab.tasks.execution.warm_ups.check import Checker

@@ -2,6 +2,7 @@
 
 import json
 import math
+import re
 import shutil
 from pathlib import Path
 
@@ -291,6 +292,8 @@ def test_failed_runs_leave_the_wider_interval():
     results = quorumlab.load("fragile")
     assert results.thresholds[["low", "high"]].to_numpy().tolist() == [[0.4, 0.6]]
     assert "points with a failed run are left out" in results.answer
+    n_simulated = sum(map(int, re.findall(r"simulating (\d+) more runs", done.out + done.err)))
+    assert f"took {n_simulated} further runs" in done.out + done.err, "a failed run was repeated"
 
 
 @pytest.mark.parametrize(
