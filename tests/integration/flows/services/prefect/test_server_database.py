@@ -9,6 +9,8 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.exc import IntegrityError
 
+from quorumlab.flows.services.prefect.database import may_have_automations
+
 
 @pytest.mark.parametrize("refused", [{"x": None}, [{"x": None}] * 2], ids=["one", "many"])
 def test_old_error_is_collected_while_its_connection_waits_for_the_lock(tmp_path, refused):
@@ -36,3 +38,14 @@ def test_old_error_is_collected_while_its_connection_waits_for_the_lock(tmp_path
         other.execute("CREATE TABLE t (x NOT NULL)")
         asyncio.run(serve())
         assert other.execute("SELECT x FROM t").fetchall() == [(1,)]
+
+
+def test_automations_are_ruled_out_only_by_an_empty_table(tmp_path):
+    file = tmp_path / "prefect.db"
+    assert may_have_automations(file)
+    assert not file.exists()
+    with closing(sqlite3.connect(file, autocommit=True)) as database:
+        database.execute("CREATE TABLE automation (name)")
+        assert not may_have_automations(file)
+        database.execute("INSERT INTO automation VALUES ('mail on failure')")
+        assert may_have_automations(file)
