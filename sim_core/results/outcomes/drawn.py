@@ -20,6 +20,7 @@ from quorumlab.sim_core.results.outcomes.choice import with_chosen
 from quorumlab.sim_core.results.outcomes.expressions import with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in, is_numeric_setting
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in
@@ -36,7 +37,7 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
         Outcome(name, name, is_given=True)
         for name in (*meanings.main(known), *meanings.beyond_limit(known))
     ]
-    clocks = {STEP}.union(*(run.courses for run in runs))
+    clocks = _clocks(ledger, runs)
     means = {
         name: list(map(_mean_of_items, lists))
         for name, drawings in meanings.figures.items()
@@ -86,6 +87,21 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
         added=(*meanings.added, *(name for name in names if name not in known)),
         drawn=drawings_of,
     )
+
+
+def _clocks(ledger: Ledger, runs: Sequence[RunRecord]) -> set[str]:
+    """Return the names that make a figure a course in time if they are its `x`."""
+    meanings = meanings_of(runs)
+    clocks = {STEP}.union(*(run.courses for run in runs))
+    if not meanings.defined:  # with named outcomes, other series have no courses
+        return clocks
+    examples = [run for run in runs if run.metrics][:1]
+    stored = stored_series(ledger, examples) if examples else {}
+    across = {each.x for drawings in meanings.figures.values() for each in drawings}
+    keys = {name: key for name, key in stored.items() if name in across}
+    for _, series in series_of(ledger, examples, set(keys.values())) if keys else ():
+        clocks.update(name for name, key in keys.items() if len(series.get(key, ())) > 1)
+    return clocks
 
 
 def _with_value(ledger: Ledger, runs: list[RunRecord], name: str) -> list[RunRecord]:

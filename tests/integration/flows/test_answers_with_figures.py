@@ -190,3 +190,17 @@ def test_named_outcome_comes_before_the_others_of_its_figure():
     figures = "figures: {f: {x: size, y: [cost, twice], facet: outcome}}"
     first, *_ = sentences("first", SWEEP, figures, "outcomes: {twice: 2 * cost}")
     assert first.startswith("twice rises with size")
+
+
+def test_figure_over_a_clock_adds_no_last_values_to_the_named_outcomes():
+    model = "def run(a=1, seed=0):\n    return [{'t': k / 2, 'v': a * (k % 5)} for k in range(20)]"
+    study = """
+model: log.py:run
+points: {grid: ['parameters.a=1,2,3']}
+outcomes: {level: mean(v)}
+figures: {f: {x: t, y: v, color: a}}
+"""
+    write({"log.py": model, "conf/study/log.yaml": study})
+    done = attempt("+study=log", "experiment.name=log", "output.tables=true")
+    found = [line.strip() for line in done.out.splitlines() if line.startswith("•")]
+    assert found == ["• level rises with a (2 to 6)"]
