@@ -24,6 +24,8 @@ from quorumlab.sim_core.runs.points.factor_values import factor_values
 from quorumlab.sim_core.runs.points.point_values import plain_name
 
 TYPED_DIGITS = 6
+FEWEST_IN_STEP = 7
+"""With fewer values, two factors can have the same order by chance."""
 UNKNOWN = Coordinates()
 SYNTAX = r"\$\{(calc:|parameters\.|\.+)?|[}']"
 """The pattern of the syntax that surrounds the formula in an interpolation."""
@@ -304,4 +306,10 @@ def _may_stand_for(factor: Factor, other: Factor) -> bool:
 def _follows(factor: Factor, other: Factor) -> bool:
     """Return whether `other` determines `factor` without being unique to each point."""
     pairs = set(zip(other.values, factor.values, strict=True))
-    return len(pairs) == len(other.levels) < len(factor.values)
+    if not len(pairs) == len(other.levels) < len(factor.values):
+        return False
+    if not (factor.is_number and other.is_number) or len(pairs) < FEWEST_IN_STEP:
+        return True
+    # If a sample is run for each value of a swept factor, any of its factors determines the others.
+    values = [value for _, value in sorted(pairs)]
+    return sorted(values) in (values, values[::-1])

@@ -320,25 +320,26 @@ def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:
     factors = [sweep.layout.factor(effect.factors[0]) for effect in shown]
     means = [[mean.value for mean in effect.means] for effect in shown]
 
-    def end(place: int, factor: Factor) -> str:
-        return (
-            plain(factor.levels[place]) if factor.is_number else factor.text(factor.levels[place])
-        )
+    def end(place: int, effect: FactorEffect) -> str:
+        factor = sweep.layout.factor(effect.factors[0])
+        level = effect.means[place].level
+        return plain(level) if factor.is_number else factor.text(level)
 
     columns: list[TableColumn[Any]] = [
         TableColumn("factor", [factor.short_name for factor in factors]),
-        TableColumn("from", factors, partial(end, 0)),
+        TableColumn("from", shown, partial(end, 0)),
         TableColumn("", means, partial(_sparkline, among=all_means), is_text=True),
-        TableColumn("to", factors, partial(end, -1)),
+        TableColumn("to", shown, partial(end, -1)),
         TableColumn(first.metric, means, _span),
         TableColumn("share of the variance", [round(effect.share, 2) for effect in shown], percent),
     ]
     some_only = f" (the strongest {len(shown)} of {len(effects)})" if effects[MAX_FACTORS:] else ""
-    return ReportTable(f"{_subject(first)} over each factor by itself{some_only}", columns)
+    title = f"{_subject(first)} over each factor, with the others' effects removed{some_only}"
+    return ReportTable(title, columns)
 
 
 def _span(values: Sequence[float]) -> str:
-    return " to ".join(distinct([min(values), max(values)]))
+    return " to ".join(distinct([values[0], values[-1]]))
 
 
 def _sparkline(values: Sequence[float], among: Sequence[float]) -> str:

@@ -26,6 +26,7 @@ from functools import cached_property
 import numpy as np
 
 from quorumlab.sim_core.inference.factors import (
+    FEWEST_IN_STEP,
     Factor,
     PointResult,
     factors_of,
@@ -42,7 +43,6 @@ FRAGMENTED = 0.25
 Lines that arise by chance are fragmented in this way.
 """
 FEWEST_SCATTERED = 16
-FEWEST_IN_STEP = 7
 MAX_CONTROLS = 5
 MAX_TEXTS = 256
 """A non-numeric factor with more levels than this only identifies its points."""
@@ -256,6 +256,13 @@ def _controls(labels: Sequence[str], factors: Sequence[Factor]) -> list[str]:
 def _lies_on_lines(layout: Layout, *, is_few: bool) -> bool:
     """Return whether lines are more informative than a regression, which needs enough points."""
     n_cells = len(layout.labels)
+    # A sample that is run for each value of a swept factor has lines along that factor alone.
+    n_sampled = sum(
+        factor.is_number and len(factor.levels) >= FEWEST_IN_STEP and not blocks
+        for factor, blocks in zip(layout.factors, layout.blocks, strict=True)
+    )
+    if n_sampled > 1 and not is_few:
+        return False
     n_extra_blocks = sum(len(factor_blocks[1:]) for factor_blocks in layout.blocks)
     is_in_order = is_few or n_extra_blocks <= FRAGMENTED * n_cells
     return is_in_order and 2 * len(layout.cells_on_no_line) < n_cells

@@ -19,6 +19,9 @@ The residual is tested, and not the lasso's coefficients, so a poor fit only cos
 example, with y = 10 a + b, a plot of y over b shows mostly the scatter that a causes. Once the
 predicted 10 a is subtracted, the rise with b is obvious.
 
+A sample may be run for each value of a swept factor. The points of one *sample* then share their error
+of fit, so they are held out together, and count once in the tests of the sampled factors and of pairs.
+
 Scattered points have no slices. A sentence therefore describes only the mean curve. If the factor
 interacts, the sentence says "on average", and names no optimum (`clauses.clause_of_effect`).
 
@@ -53,7 +56,7 @@ from quorumlab.sim_core.inference.sweeps.estimates import (
     with_errors,
 )
 from quorumlab.sim_core.inference.sweeps.layout import FEWEST_SCATTERED, Layout
-from quorumlab.sim_core.inference.sweeps.lines import Codes
+from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes
 from quorumlab.sim_core.inference.sweeps.seed_effects import without_seed_effects
 from quorumlab.sim_core.inference.sweeps.shapes import Shape, shape_of
 from quorumlab.sim_core.results.events import ROUNDING, Values, is_constant, scale_of
@@ -117,19 +120,17 @@ def _effects(layout: Layout, column: Column) -> tuple[list[FactorEffect], float 
             replace(blank, factors=(factor.name,), is_zero=is_zero) for factor in layout.factors
         ], None
     with threadpool_limits(1):  # threads only slow down matrices of this size
-        return sample.effects(_regression(layout.factors, layout.codes[cells], sample.means.values))
+        codes = layout.codes[cells]
+        parts = _regression(layout.factors, codes, sample.means.values, sample.samples % N_FOLDS)
+        return sample.effects(parts)
 
 
-def _regression(factors: Sequence[Factor], codes: Codes, means: Values) -> Parts:
-    """Return the out-of-fold contribution of each effect to each point.
-
-    The points must be in a random order, because the folds take every fifth point.
-    """
+def _regression(factors: Sequence[Factor], codes: Codes, means: Values, folds: Codes) -> Parts:
+    """Return the out-of-fold contribution of each effect to each point."""
     from sklearn.exceptions import ConvergenceWarning
     from sklearn.linear_model import LassoLarsCV
 
     term_axes, terms = _terms(factors, codes)
-    folds = np.arange(len(means)) % N_FOLDS
     contributions = np.empty_like(terms)
     parts: Parts = {(): np.empty_like(means)}
     for is_held_out in (folds == fold for fold in range(N_FOLDS)):
@@ -198,6 +199,19 @@ class _Means:
         self.means = means_of(column, self._labels, self._scale)
         runs = np.concatenate([column.finite[label] for label in self._labels]) / self._scale
         self._variance = float(runs.var())
+        self._swept = [
+            axis
+            for axis, blocks in enumerate(layout.blocks)
+            if sum(map(len, blocks)) == len(layout.labels)
+        ]
+        numbers: dict[int, int] = {}
+        groups = group_codes(self._codes, self._swept)
+        if not self._swept or groups.max() < N_FOLDS:
+            groups = np.arange(len(cells))
+        self.samples = np.array(
+            [numbers.setdefault(each, len(numbers)) for each in groups.tolist()]
+        )
+        """The sample of each point, numbered in the order of `cells`."""
 
     def effects(self, parts: Parts) -> tuple[list[FactorEffect], float]:
         means = self.means.values
@@ -220,9 +234,11 @@ class _Means:
         fit = 1 - float((errors**2).mean() / means.var())
         return [replace(effect, share=float(effect.share / excess)) for effect in effects], fit
 
-    def _of_factor(self, axis: int, residual: Values) -> FactorEffect:
+    def _of_factor(self, axis: int, of_points: Values) -> FactorEffect:
         factor = self._factors[axis]
-        codes = self._codes[:, axis]
+        units = np.arange(len(of_points)) if axis in self._swept else self.samples
+        residual = of_points @ averaging(units)
+        codes = self._codes[np.unique(units, return_index=True)[1], axis]
         n_points = len(residual)
         bins = bins_of(factor, codes)
         sizes = np.bincount(bins)
@@ -242,7 +258,8 @@ class _Means:
         is_plain = (
             p_over_points < PLAIN and max(map(len, self._column.finite.values())) <= FEW_SEEDS
         )
-        p = max(p_over_points, self._p_over_seeds(weights @ bin_contrasts, residual))
+        of_bins = averaging(units) @ (weights @ bin_contrasts)
+        p = max(p_over_points, self._p_over_seeds(of_bins, of_points))
         share = max(0.0, float(residual.var(ddof=1)) - pooled) / self._variance
         middles = [int(np.median(codes[bins == k])) for k in range(len(sizes))]
         levels = [factor.levels[code] for code in middles]
@@ -254,7 +271,7 @@ class _Means:
                 effect, shape=Shape.NONE if is_small else Shape.UNCLEAR, is_small=is_small
             )
         shape = shape_of(profile, self._column.alpha) if factor.is_number else Shape.DIFFERS
-        ends = (self._labels[place] for place in (residual.argmin(), residual.argmax()))
+        ends = (self._labels[place] for place in (of_points.argmin(), of_points.argmax()))
         return replace(
             effect,
             shape=shape,
@@ -267,10 +284,10 @@ class _Means:
 
         names = tuple(self._factors[axis].name for axis in axes)
         joint = joint - joint.mean()
-        products = joint * (residual - residual.mean())
+        products = (joint * (residual - residual.mean())) @ averaging(self.samples)
         # Each point is in the predictions of the others, which doubles the variance of this mean.
-        error = max(float(products.std(ddof=1)) * (2 / len(residual)) ** 0.5, ROUNDING**2)
-        p = float(stdtr(len(residual) - 1, -products.mean() / error))
+        error = max(float(products.std(ddof=1)) * (2 / len(products)) ** 0.5, ROUNDING**2)
+        p = float(stdtr(len(products) - 1, -products.mean() / error))
         p = max(p, self._p_over_seeds(joint[:, None], residual))
         share = max(0.0, float(residual.var() - (residual - joint).var())) / self._variance
         is_shown = p < self._column.alpha and share >= NEGLIGIBLE

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import numpy as np
+import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.sweeps.tables import glance_at
@@ -41,3 +42,23 @@ def test_table_averages_only_over_values_that_all_its_cells_have():
     table = glance_at(report_of(runs).sweep, {})
     assert "over the points where start is 1 or 2" in table.title
     assert np.allclose(table.means[0], [11.6, 21.6, 31.6])
+
+
+@pytest.mark.parametrize("n_rules", [2, 6])
+def test_sample_keeps_its_factors_beside_a_swept_one(n_rules):
+    rng = np.random.default_rng(1)
+    samples = [
+        dict(zip(("long_a", "b", "c"), row, strict=True)) for row in rng.random((30, 3)).tolist()
+    ]
+    points = [sample | {"rule": rule} for sample in samples for rule in range(n_rules)]
+
+    def model(_, long_a, b, c, rule):
+        return 5 - 4 * long_a + rule / n_rules + rng.normal(0, 0.05)
+
+    sweep = report_of(runs_of(model, points, 1, shares_seeds=False), is_sampled=True).sweep
+    assert {factor.name for factor in sweep.layout.factors} == {"long_a", "b", "c", "rule"}
+    shapes = {effect.factors: effect.shape for effect in sweep.lead.shown}
+    assert shapes == {("long_a",): "falls", ("rule",): "rises"}
+    _, low, _, high, means, _ = glance_at(sweep, {}).cells[0]
+    expected = [5 - 4 * float(a) + (n_rules - 1) / n_rules / 2 for a in (low, high)]
+    assert list(map(float, means.split(" to "))) == pytest.approx(expected, abs=0.2)
