@@ -86,10 +86,13 @@ def has_lost_results(ledger: Ledger, name: str) -> bool:
     then = EARLIER_EXPERIMENT_RUNS.c
     now = EXPERIMENT_RUNS.c
     same_run = RUNS.alias().c
+    # In one join, SQLite would compare every earlier run with every present one.
+    lacking = select(same_run.run_key).where(
+        (now.experiment == name) & now.run_state.not_in(WITH_RESULT), same_run.id == now.run
+    )
     lost = exists().where(
         (then.experiment == name) & then.run_state.in_(WITH_RESULT),
-        (then.run == RUNS.c.id) & (RUNS.c.run_key == same_run.run_key) & (same_run.id == now.run),
-        (now.experiment == name) & now.run_state.not_in(WITH_RESULT),
+        (then.run == RUNS.c.id) & RUNS.c.run_key.in_(lacking),
     )
     with ledger.reading() as connection:
         return bool(connection.scalar(select(lost)))
