@@ -205,8 +205,9 @@ class Encodings:
             )
         is_drawn = is_dot_drawn(len(arrangement.layout.labels), MAX_DOTS)
         data["is_drawn"] = is_drawn[self.table.rows["cell"]]
+        line = CURVE if arrangement.has_few_colors else ENTRY
         data["is_trend"] = ~data.duplicated(
-            [ENTRY, "trend_x", *(f"c{position}" for position in arrangement.panels)]
+            [line, "trend_x", *(f"c{position}" for position in arrangement.panels)]
         )
         return data[data["is_drawn"] | data["is_trend"] | (data["lost"] > 0)]
 

@@ -73,6 +73,7 @@ def _from_template(placed: Encodings) -> Spec:
         **{name: styles.get(name) for name in ("color", "dash", "shape", "offset", "down", "cell_height")},
         **value_parts(table.y_axis, table.rows["value"].tolist(), shows_groups=table.shows_groups),
         "tooltip": [*placed.tooltip, *value_tooltip(table.entries[0].name if is_single else "")],
+        "trend_color": styles["color"] if table.arrangement.has_few_colors else {"value": INK},
         "trend_dash": NO_COLOUR["dash"] if is_single else styles["dash"],
         "is_labelled": "isValid(datum.mean)" if is_labelled else "false",
     }  # fmt: skip

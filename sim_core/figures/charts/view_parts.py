@@ -135,7 +135,7 @@ TEMPLATES: dict[str, Spec] = {
         "transform": [],
         "layer": [
             layer({"type": "point", "size": 9, "strokeWidth": 3, "opacity": 0.65}, {"filter": "datum.is_drawn"}, **_ALONG, y=_up("mean"), shape="$shape", tooltip="$tooltip"),
-            layer({"type": "line", "color": INK}, {"filter": "datum.is_trend"}, x="$bin", y=_up("trend"), strokeDash="$trend_dash"),
+            layer({"type": "line", "color": INK}, {"filter": "datum.is_trend"}, x="$bin", y=_up("trend"), color="$trend_color", strokeDash="$trend_dash"),
             LOST_AT_FOOT,
         ],
     },

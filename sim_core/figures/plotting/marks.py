@@ -246,19 +246,21 @@ def _scatter(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
 
 
 def trend_lines(panel: Panel, rows: pd.DataFrame) -> None:
-    """Draw the line through the dots of a sample, one for each entry."""
+    """Draw the line through the dots of a sample, one for each entry and each of a few colours."""
     arrangement = panel.table.arrangement
     assert arrangement.x is not None
     places = dict(zip(arrangement.layout.factors[arrangement.x].levels, panel.places, strict=True))
-    for entry in rows["entry"].unique().tolist():
-        entry_rows = rows[rows["entry"] == entry]
+    colours = np.where(arrangement.has_few_colors, panel.looks.colour_of(rows), ALL_COLOURS)
+    curves: Any = rows.groupby([colours, rows["entry"].to_numpy()])
+    for (colour, entry), entry_rows in curves:
         line = (
             entry_rows.assign(x=entry_rows["trend_x"].map(places))
             .drop_duplicates("x")
             .sort_values("x")
         )
         dashes = panel.looks.of(ALL_COLOURS, entry).dashes
-        style = {"color": NEUTRAL, "linestyle": dashes if len(panel.table.entries) > 1 else "-"}
+        color = NEUTRAL if colour == ALL_COLOURS else panel.looks.of(colour, entry).color
+        style = {"color": color, "linestyle": dashes if len(panel.table.entries) > 1 else "-"}
         panel.axes.plot(line["x"], line["trend"], label="_trend", zorder=3, **style)
 
 

@@ -30,6 +30,7 @@ from quorumlab.sim_core.text.formatting import some
 MAX_PANELS = 12
 """The maximum number of values of one facet."""
 MAX_FACETS = 2
+MAX_TRENDS = 6
 WITHOUT_SPARE_COLOUR = ("heatmap", "shares")
 
 
@@ -81,6 +82,11 @@ class Arrangement:
     def color_codes(self) -> Codes:
         """The index of each cell's colour among the levels of `color`."""
         return _groups(self.layout.codes, self.colors)
+
+    @property
+    def has_few_colors(self) -> bool:
+        """Whether the colours divide the points into a few groups, which each get a trend line."""
+        return self.color is not None and len(self.color.levels) <= MAX_TRENDS
 
     def names(self, axes: Sequence[int]) -> str:
         """Return the titles or names of the given factors, for a note."""

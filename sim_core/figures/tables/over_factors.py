@@ -325,16 +325,15 @@ def _dots(subject: Subject, display: Display) -> pd.DataFrame:
     assert arrangement.x is not None
     middles = middles_of_bins(arrangement.layout, arrangement.x)
     levels = np.array(arrangement.layout.factors[arrangement.x].levels, dtype=object)
-    keys = [middles, *arrangement.layout.codes[:, arrangement.panels].T]
+    groups = [*arrangement.panels, *(arrangement.colors if arrangement.has_few_colors else ())]
+    keys = [middles, *arrangement.layout.codes[:, groups].T]
     parts = []
     for place, means in enumerate(display.means):
         rows = subject.rows(np.arange(len(middles)), place).assign(
             is_pooled=False, **numbers_of(means)
         )
         values = drawable(means["value"])
-        effects = pd.Series(
-            values if arrangement.panels else effects_of(subject, arrangement.x, values)
-        )
+        effects = pd.Series(values if groups else effects_of(subject, arrangement.x, values))
         rows["trend_x"] = levels[middles]
         rows["trend"] = effects.groupby(keys).transform("mean")
         parts.append(rows)

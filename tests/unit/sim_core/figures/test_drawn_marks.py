@@ -31,6 +31,17 @@ def test_trend_of_a_sample_joins_the_means_of_its_bins(tmp_path):
     assert first.get_linestyle() != second.get_linestyle()
 
 
+def test_each_colour_of_a_sample_has_its_own_trend(tmp_path):
+    rng = np.random.default_rng(0)
+    samples = [{"a": a, "b": b} for a, b in rng.random((20, 2)).tolist()]
+    points = [sample | {"rule": rule} for sample in samples for rule in ("off", "on")]
+    runs = runs_of(lambda _, a, b, rule: 5.0 if rule == "on" else 2.0, points, 1)
+    (axes,) = figure_of(tables_of(Figure(x="a", y="y", color="rule"), Source(runs)), tmp_path).axes
+    first, second = (line for line in axes.lines if line.get_label() == "_trend")
+    assert [set(line.get_ydata()) for line in (first, second)] == [{2}, {5}]
+    assert first.get_color() != second.get_color()
+
+
 @pytest.mark.parametrize(
     ("options", "columns", "rows"),
     [
