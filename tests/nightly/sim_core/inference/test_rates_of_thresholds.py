@@ -7,6 +7,7 @@ import pytest
 
 from quorumlab.sim_core.inference.thresholds.search import Goal, searched
 from quorumlab.sim_core.inference.thresholds.sides import sample_of
+from tests.support.thresholds.applied_curves import APPLIED_CURVES
 from tests.support.thresholds.curves import CURVES, FLAT
 from tests.support.thresholds.further_curves import FURTHER_CURVES
 from tests.support.thresholds.textbook_curves import TEXTBOOK_CURVES
@@ -23,6 +24,16 @@ def test_interval_covers_the_threshold(name):
 @pytest.mark.parametrize("curves", [FURTHER_CURVES, TEXTBOOK_CURVES], ids=["further", "textbook"])
 def test_interval_covers_the_threshold_of_independent_curves(curves):
     rates = {name: rates_of(each, n_trials=1_000).covers for name, each in curves.items()}
+    assert min(rates.values()) >= 0.93, rates
+
+
+@pytest.mark.parametrize("crosses_once", [True, False], ids=["one crossing", "several crossings"])
+def test_interval_covers_the_threshold_of_applied_curves(crosses_once):
+    rates = {
+        name: rates_of(each, n_trials=1_000).covers
+        for name, each in APPLIED_CURVES.items()
+        if (len(each.thresholds(each.places[0])) == 1) == crosses_once
+    }
     assert min(rates.values()) >= 0.93, rates
 
 
