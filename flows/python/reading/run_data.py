@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 from warnings import warn
@@ -152,10 +153,14 @@ class RunData:
         """Return the labels of the simulated points. With `within`, those of the rows are longer."""
         return list(dict.fromkeys(run.label for run in whole_runs(self._results.records)))
 
+    @cached_property
+    def _runs_by_id(self) -> dict[str, RunRecord]:
+        return {record.run_id: record for record in self._results.records}
+
     def _run(self, run_id: str) -> RunRecord:
-        runs = {record.run_id: record for record in self._results.records}
-        expect_known("run", [run_id], list(runs))
-        return runs[run_id]
+        if run_id not in self._runs_by_id:
+            expect_known("run", [run_id], list(self._runs_by_id))
+        return self._runs_by_id[run_id]
 
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None
