@@ -22,7 +22,7 @@ experiment:
   keep_old: false # true: if the name is taken, keep that experiment under a dated name and compare
   question: null # the study's question in your own words, as the heading of its answer
   labels: null # a pattern for the labels of the points that a part sweeps, such as "{part}-{rate}"
-  until: null # stopping rule that adds replicates as needed, see docs/guides/compare.md
+  until: null # stopping rule that adds replicates as needed, see docs/guides/answers.md
 
 # Points to compare, as LABEL: [overrides]. If empty, the base configuration is the only point.
 points: {}
@@ -104,7 +104,7 @@ retention:
 adaptation:
   enabled: false # true: throttle while the machine is under load
 
-# Monitoring of a running experiment, see docs/guides/monitoring.md
+# Monitoring of a running experiment, see docs/guides/services.md
 monitoring:
   enabled: true
   every_seconds: 1
@@ -120,7 +120,7 @@ alerts:
   throughput_drop_percent: 20
   stalled_seconds: 60
 
-# logs/quorumlab.log in the workspace, see docs/guides/monitoring.md
+# logs/quorumlab.log in the workspace, see docs/guides/services.md
 logging:
   level: INFO # DEBUG, INFO, WARNING, ERROR
   format: human # json: an object per line

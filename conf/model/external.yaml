@@ -1,6 +1,6 @@
 # @package _global_
 # Your own model: quorumlab run --model FILE.py:NAME. To register a model for forms and schedules,
-# run quorumlab init --model FILE.py:NAME; see docs/guides/project.md
+# run quorumlab init --model FILE.py:NAME; see docs/guides/sweep.md
 model: external
 
 program: null # FILE.py:NAME, MODULE:NAME, a script, a notebook, a command or a program

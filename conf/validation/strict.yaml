@@ -1,3 +1,3 @@
 # Invalid runs are quarantined, and the command fails.
 mode: strict
-expectations: [] # custom expectations on metrics, steps and tables; see docs/guides/validation.md
+expectations: [] # custom expectations on metrics, steps and tables; see docs/guides/metrics.md

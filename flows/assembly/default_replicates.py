@@ -2,7 +2,7 @@
 
 A study that compares or draws its points gets `REPLICATES`, which the schema has filled in already.
 This module handles the studies that pool their runs, and so need another number. The figures behind
-the numbers are in docs/appendix/accuracy.md.
+the numbers are in docs/explanation/statistics.md.
 
 The number is stored with the experiment, so `resume` keeps it whatever a later release would choose.
 A calibration has no replicates: `calibrate.runs` is its size.

@@ -12,7 +12,7 @@ them have a result. Looking at whatever has finished would favour fast runs, and
 depend on interruptions and on the order in which runs end.
 
 Such rules tend to stop slightly early, because a sample whose spread is small by chance stops first
-(Chow & Robbins 1965; Law & Kelton 1982). docs/guides/compare.md says what that means for users.
+(Chow & Robbins 1965; Law & Kelton 1982). docs/guides/answers.md says what that means for users.
 """
 
 from __future__ import annotations

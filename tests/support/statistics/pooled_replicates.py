@@ -2,7 +2,7 @@
 
     python -m tests.support.statistics.pooled_replicates
 
-Each line is a mean over `TRIALS` simulated studies. docs/appendix/accuracy.md has the figures.
+Each line is a mean over `TRIALS` simulated studies. docs/explanation/statistics.md has the figures.
 """
 
 import numpy as np

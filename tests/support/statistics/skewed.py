@@ -143,7 +143,7 @@ def wrong_selections(case, lead, trials, batch=REPLICATES):
 
 
 def row(case, trials):
-    """Return a row of the table in the appendix, with the paired rate first in each cell."""
+    """Return a row of the printed table, with the paired rate first in each cell."""
     cells = [
         " / ".join(f"{100 * claims(case, study, trials, is_paired=p):.1f}" for p in (True, False))
         for study in STUDIES

@@ -33,7 +33,7 @@ mlflow:
     - experiment: example
       filter: tags.quorumlab.experiment = 'small' AND tags.quorumlab.kind = 'replicate'
       runs: [] # only with tracking.replicates=true
-    - experiment: example # "Replaced runs in MLflow" in reference/services.md
+    - experiment: example # "Your tags, notes and files" in guides/mlflow.md
       filter: tags.quorumlab.experiment = 'small' AND run_name = 'strict'
       deleted: true
       runs: [strict]
@@ -76,7 +76,7 @@ mlflow:
       metrics: [system/driver_rss_megabytes]
       files: [comparison.json, plots, report.html, runs.parquet, steps.parquet, summary.json]
 
-  running: # "Live runs in MLflow" in reference/services.md
+  running: # "Watch a running experiment" in guides/mlflow.md
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'live_point' AND status = 'RUNNING'
       runs: [size-1, size-2]
@@ -110,7 +110,7 @@ mlflow:
       filter: tags.quorumlab.experiment = 'mine' AND status = 'KILLED'
       runs: [mine, size-1, size-2]
 
-  replicates: # guides/mlflow.md, glossary.md, reference/services.md; with tracking.prefix=/Shared/
+  replicates: # guides/mlflow.md, glossary.md; with tracking.prefix=/Shared/
     - experiment: /Shared/experiment
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'replicate'
       runs: [flipper / 0, flipper / 1, none / 0, none / 1]
@@ -130,7 +130,7 @@ mlflow:
       runs: ["*"]
 
 flow runs:
-  command: # guides/python.md, guides/monitoring.md, glossary.md, "Share a Prefect server" in deployments/README.md
+  command: # guides/python.md, guides/services.md, glossary.md, "Share a Prefect server" in deployments/README.md
     flow: experiment
     name: shop
     labels: [quorumlab.workspace] # with a form or a night, only this subflow has it
@@ -164,7 +164,7 @@ deployments:
     reconcile/reconcile: {}
     clean/clean: {}
 
-  no project: # "Deployments" in reference/services.md. names.yaml has all their fields
+  no project: # "Deployments" in guides/services.md. names.yaml has all their fields
     quickstart/quickstart: {}
     sweep/sweep:
       fields: [name, nodes, seeds]

@@ -48,7 +48,7 @@ def test_fit_without_noise_says_whether_more_runs_would_narrow_it():
 def test_posterior_is_at_least_as_good_as_the_published_smc_abc(task, data_folder):
     if not (data_folder / "sbibm").is_dir():
         pytest.skip("QUORUMLAB_DATA has no folder sbibm")
-    # As in docs/appendix/accuracy.md: a score in ten dimensions takes many minutes.
+    # As in docs/explanation/statistics.md: a score in ten dimensions takes many minutes.
     numbers = (1,) if task == "gaussian_linear" else (1, 2, 3)
     cases = {number: sbibm.observation(data_folder, task, number) for number in numbers}
     scores = [sbibm.score(sbibm.posterior(task, x, n), truth) for n, (x, truth) in cases.items()]

@@ -1,4 +1,4 @@
-"""The error rates in the appendix are the real ones, and stay within their limits."""
+"""The error rates in the manual are the real ones, and stay within their limits."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from tests.support.docs.pages import ROOT
 from tests.support.statistics import error_rates as simulated
 from tests.support.statistics import skewed
 
-PAGE = (ROOT / "docs/appendix/accuracy.md").read_text()
+PAGE = (ROOT / "docs/explanation/statistics.md").read_text()
 BEYOND_THE_RUNS = (
     "lognormal, σ 1 and",
     "lognormal, σ 1.5 and",
