@@ -1,5 +1,5 @@
 # Experiment defaults. Order matters: later entries override earlier ones, and this
-# file's own keys come before all groups. Units, ranges and meanings: docs/reference/configuration.md
+# file's own keys come before all groups. Units and meanings: docs/reference/configuration.md
 defaults:
   - _self_
   - design: none # how points are sampled

@@ -1,15 +1,16 @@
-"""Write the tables of docs/reference/configuration.md from the schema and the files of conf/.
+"""Write the keys of docs/reference/configuration.md from the schema and the files of conf/.
 
     .venv/bin/python docs/write_configuration.py
 
-Meanings and ranges are those of `quorumlab.sim_core.settings`, defaults those of `quorumlab run`: what conf/
-says, and what the schema says where conf/ is silent.
+Meanings and choices are those of `quorumlab.sim_core.settings`, defaults those of `quorumlab run`: what conf/
+says, and what the schema says where conf/ is silent. A key that another page explains gets only the
+start of its description. Ranges are left out, since an error names the range.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -26,27 +27,32 @@ BASE = (CONF / "config.yaml", CONF / "model" / "network.yaml")
 PAGE = DOCS / "reference" / "configuration.md"
 BEGIN = "<!-- written by docs/write_configuration.py: begin -->"
 END = "<!-- written by docs/write_configuration.py: end -->"
-HEAD = "| Key | Default | Meaning (range) |\n|---|---|---|"
 TOPICS = {
     "Signatures, votes and churn": ("signature", "voting", "response", "churn"),
     "Measurement and intervention": ("metrics", "intervention"),
     "Files, checkpoints and limits": ("workspace", "checkpoint", "limits", "output", "retention"),
     "Monitoring": ("adaptation", "monitoring", "alerts", "profiling", "logging"),
+    "Outcomes and figures": ("outcomes", "figures", "titles", "within", "thresholds"),
 }
 """Small sections that share a heading and a table."""
 DESCRIBED = {
-    "adversary": "../built-in/model.md#77-vote",
-    "consensus": "../built-in/model.md#78-decide",
+    "adversary": "../built-in/model.md",
+    "consensus": "../built-in/model.md",
     "design": "../guides/sweep.md#generate-points",
-    "detector": "../built-in/detectors.md",
-    "dissemination": "../built-in/model.md#76-disseminate",
-    "topology": "../built-in/model.md#76-disseminate",
-    "validation": "../guides/validation.md",
+    "detector": "../built-in/model.md",
+    "dissemination": "../built-in/model.md",
+    "topology": "../built-in/model.md",
+    "validation": "../guides/metrics.md#validate-results",
 }
 """Groups whose choices another page explains."""
-
-LOWER = {"exclusiveMinimum": ">", "minimum": "≥"}
-UPPER = {"exclusiveMaximum": "<", "maximum": "≤"}
+EXPLAINED = {
+    "Your own model": "[How quorumlab runs your model](models.md) explains these keys.",
+    "Outcomes and figures": "[Your study](../your-study.md) shows these keys.",
+    "The built-in model": "[The model's page](../built-in/model.md) explains these keys.",
+}
+"""Parts whose keys another page explains."""
+NEEDED = r"`\w[\w= -]*`|default"
+"""Marks the further sentences that stay for the built-in model and designs: those on a value, a key or the default."""
 
 Schema = dict[str, Any]
 
@@ -63,23 +69,37 @@ def generated() -> str:
         title = next((title for title, names in TOPICS.items() if name in names), name)
         topics.setdefault(title, {})[name] = field
     for title, members in topics.items():
+        is_of_model = members.keys() <= NetworkConfig.model_fields.keys()
         if (CONF / title).is_dir():
-            parts = list(group(title, fields[title], schema["$defs"]))
+            parts = list(
+                group(
+                    title, fields[title], schema["$defs"], is_brief=is_of_model or title == "design"
+                )
+            )
         else:
             rows = table("", {"properties": members}, base_values(), schema["$defs"])
-            parts = ["\n".join([HEAD, *map(str, rows)])]
-        is_of_model = members.keys() <= NetworkConfig.model_fields.keys()
+            if title in EXPLAINED:
+                parts = [EXPLAINED[title], listed(row.shortened() for row in rows)]
+            else:
+                parts = [listed(row.shortened(NEEDED) if is_of_model else row for row in rows)]
         (results if is_of_model else rest).extend([f"### {title}", *parts])
     return "\n\n".join(
         [
             "## Your own model",
+            EXPLAINED["Your own model"],
             *own_model(),
-            "## The built-in model",
-            *results,
             "## Execution, storage and analysis",
             *rest,
+            "## The built-in model",
+            EXPLAINED["The built-in model"],
+            *results,
         ]
     )
+
+
+def listed(rows: Iterable[Row]) -> str:
+    """Return keys as a list in Markdown."""
+    return "\n".join(map(str, rows))
 
 
 def own_model() -> Iterator[str]:
@@ -90,19 +110,15 @@ def own_model() -> Iterator[str]:
     shared = NetworkExperiment.model_fields.keys() - {"metrics", "intervention"}
     own = {name: field for name, field in schema["properties"].items() if name not in shared}
     rows = table("", schema | {"properties": own}, values, schema["$defs"])
-    yield "\n".join([HEAD, *map(str, rows)])
+    yield listed(row.shortened() for row in rows)
     text = (CONF / "model" / "external.yaml").read_text("utf-8")
-    found = re.findall(r"^(\w+):\n +(\w+): (\S+)(?: # (?:null: )?(.+))?$", text, flags=re.MULTILINE)
-    others = [
-        f"`{name}.{key}={value}`" + (f" ({comment})" if comment else "")
-        for name, key, value, comment in found
-        if name in shared
-    ]
+    found = re.findall(r"^(\w+):\n +(\w+): (\S+)", text, flags=re.MULTILINE)
+    others = [f"`{name}.{key}={value}`" for name, key, value in found if name in shared]
     yield f"These defaults differ from those of the built-in model: {', '.join(others)}."
 
 
-def group(name: str, field: Schema, definitions: Schema) -> Iterator[str]:
-    """Yield the paragraphs about a folder of conf/: its choices, and a table of their keys."""
+def group(name: str, field: Schema, definitions: Schema, *, is_brief: bool) -> Iterator[str]:
+    """Yield the paragraphs about a folder of conf/: its choices, and their keys."""
     chosen = default_choices()[name]
     shapes = [definitions[ref] for ref in references(field)]
     files = {path.stem: path for path in sorted((CONF / name).glob("*.yaml"))}
@@ -112,7 +128,8 @@ def group(name: str, field: Schema, definitions: Schema) -> Iterator[str]:
         kinds = [chosen] if len(shapes) == 1 else named.get("enum") or [named["const"]]
         for kind in kinds:
             values = OmegaConf.to_container(OmegaConf.load(files[kind]))
-            members[kind] = list(table(name, shape, values, definitions))
+            found = table(name, shape, values, definitions)
+            members[kind] = [row.shortened(NEEDED) if is_brief else row for row in found]
     rows, others = merged_rows(members)
     if name in DESCRIBED:
         *most, last = (
@@ -129,7 +146,7 @@ def group(name: str, field: Schema, definitions: Schema) -> Iterator[str]:
             for stem, path in files.items()
         )
     if rows:
-        yield "\n".join([HEAD, *map(str, rows)])
+        yield listed(rows)
     yield from entries(name, shapes, definitions)
 
 
@@ -166,7 +183,7 @@ def entries(name: str, shapes: list[Schema], definitions: Schema) -> Iterator[st
         if "$ref" in item.get("items", {}):
             entry = definitions[item["items"]["$ref"].rpartition("/")[2]]
             yield f"Each entry of `{name}.{key}` has these keys:"
-            yield "\n".join([HEAD, *map(str, table("", entry, {}, definitions))])
+            yield listed(table("", entry, {}, definitions))
 
 
 def table(prefix: str, shape: Schema, values: Any, definitions: Schema) -> Iterator[Row]:
@@ -192,9 +209,9 @@ def row_of(key: str, field: Schema, default: str) -> Row:
     meaning = " ".join(field["description"].split())
     meaning = re.sub(r"(?<=\d)\*\*(?=\d)", "^", meaning)  # Markdown would read bold text
     parts = field.get("anyOf", [field])
-    if default == "`null`" or "null" in meaning.lower():
-        parts = [part for part in parts if part.get("type") != "null"]
     values = " or ".join(filter(None, (allowed(part, default, meaning) for part in parts)))
+    if values and any(part.get("type") in ("number", "integer") for part in parts):
+        values = f"a number, or {values}"
     return Row(key, default, values, meaning)
 
 
@@ -208,13 +225,27 @@ class Row(NamedTuple):
     of: str = ""
     """Choices that have it, where not all do."""
 
+    def shortened(self, kept: str | None = None) -> Row:
+        """Return the row with its first sentence, and those that have the pattern `kept`.
+
+        >>> Row("k", "`null`", meaning="A size. It matters. The default is 3.").shortened("default")[3]
+        'A size. The default is 3.'
+        """
+        first, *others = re.split(r"(?<=\.) (?=[A-Z`]|quorumlab)", self.meaning)
+        rest = [sentence for sentence in others if kept and re.search(kept, sentence)]
+        return self._replace(meaning=" ".join([first, *rest]))
+
     def __str__(self) -> str:
-        """Return the row as Markdown."""
-        meaning = f"{self.of}: {self.meaning}" if self.of else self.meaning
-        if self.allowed:
-            meaning += f" ({self.allowed})"
-        cells = [f"`{self.key}`", self.default, meaning]
-        return f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in cells)} |"
+        """Return the row as an item of a list.
+
+        >>> print(Row("k", "`x`", "`x`, `y`", "A kind.", "`a`"), Row("k", "required", "", "A size."))
+        - `k=x` (`a`): A kind. (`x`, `y`) - `k` (required): A size.
+        """
+        is_value = self.default.startswith("`")
+        setting = f"{self.key}={self.default.strip('`')}" if is_value else self.key
+        notes = "; ".join(filter(None, [self.of, "" if is_value else self.default]))
+        head = f"`{setting}` ({notes})" if notes else f"`{setting}`"
+        return f"- {head}: {self.meaning}" + (f" ({self.allowed})" if self.allowed else "")
 
 
 def references(field: Schema) -> list[str]:
@@ -236,38 +267,15 @@ def conf_default(values: Any, name: str, field: Schema) -> str:
 
 
 def allowed(field: Schema, default: str = "", meaning: str = "") -> str:
-    """Return the range or the choices of a field, unless its default or meaning shows them.
+    """Return the choices of a field, unless its default or meaning shows them.
 
-    >>> allowed({"type": "number", "exclusiveMinimum": 0, "maximum": 1})
-    '> 0, ≤ 1'
-    >>> allowed({"type": "integer", "minimum": 1, "maximum": 9}), allowed({"type": "array"}, "`[]`")
-    ('1–9', '')
+    >>> allowed({"enum": ["a", "b"]}, "`a`"), allowed({"enum": ["a", "b"]}, "`a`", "With `b`, no.")
+    ('`a`, `b`', '')
     """
-    if "const" in field or "enum" in field:
-        choices = [f"`{choice}`" for choice in field.get("enum", [field.get("const")])]
-        return "" if all(c in f"{default} {meaning}" for c in choices) else ", ".join(choices)
-    if "pattern" in field:
-        return f"`{field['pattern']}`"
-    if field.get("type") == "null":
-        return "`null`"
-    if field.get("type") in ("array", "boolean") and default == "`null`":
-        return "a list" if field["type"] == "array" else "`true`, `false`"
-    low = [(mark, number(field[key])) for key, mark in LOWER.items() if key in field]
-    high = [(mark, number(field[key])) for key, mark in UPPER.items() if key in field]
-    if [mark for mark, _ in low + high] == ["≥", "≤"]:
-        return f"{low[0][1]}–{high[0][1]}"
-    return ", ".join(f"{mark} {value}" for mark, value in low + high)
-
-
-def number(value: float) -> str:
-    """Return a limit as text.
-
-    >>> number(1000000), number(2**63), number(0.5)
-    ('1,000,000', '2^63', '0.5')
-    """
-    if value == 2**63:
-        return "2^63"
-    return f"{value:,.0f}" if value == int(value) else f"{value:g}"
+    if "const" not in field and "enum" not in field:
+        return ""
+    choices = [f"`{choice}`" for choice in field.get("enum", [field.get("const")])]
+    return "" if all(c in f"{default} {meaning}" for c in choices) else ", ".join(choices)
 
 
 def base_values() -> Any:

@@ -13,23 +13,24 @@ from quorumlab.sim_core.errors import Handling, QuorumlabError, RunFailed
 PAGE = Path(__file__).resolve().parent / "reference" / "errors.md"
 HEAD = """# Errors
 
-Each message says what went wrong and what to do. An error is handled in one of three ways:
-
-- **retried**: quorumlab tries again. If that fails too, the run or the command ends.
-- **degraded**: the experiment continues without the affected part, and warns you.
-- **fatal**: the command ends. Saved results are kept.
-
-Mistakes in keys, values, data files and names are not listed: they fail with [exit code 2](commands.md#exit-codes). Most are found before anything starts, but a misspelt metric may show only after the first runs.
-
-| Class in `sim_core/errors.py` | Cause | Handling | Exit code |
-|---|---|---|---|
+Each message says what went wrong and what to do. Mistakes in your input are not listed: they have [exit code 2](commands.md#exit-codes). The number after each class of `sim_core/errors.py` is its exit code.
 """
+HEADINGS = {
+    Handling.FATAL: "The command ends, and keeps saved results",
+    Handling.RETRIED: "quorumlab tries again before it gives up",
+    Handling.DEGRADED: "The experiment goes on, with a warning",
+}
 
 
 def generated() -> str:
     """Return the page."""
-    rows = [kind for kind in vars(errors).values() if is_row(kind)]
-    return HEAD + "".join(map(_row, rows))
+    kinds = [kind for kind in vars(errors).values() if is_row(kind)]
+    sections = [
+        f"\n## {HEADINGS[handling]}\n\n"
+        + "".join(_row(kind) for kind in kinds if kind.handling is handling)
+        for handling in sorted(Handling, key=list(HEADINGS).index)
+    ]
+    return HEAD + "".join(sections)
 
 
 def is_row(kind: object) -> bool:
@@ -38,10 +39,10 @@ def is_row(kind: object) -> bool:
 
 
 def _row(kind: type[QuorumlabError]) -> str:
-    event = " ".join((kind.__doc__ or "").split())
+    cause = " ".join((kind.__doc__ or "").split()).partition(". ")[0].removesuffix(".")
     goes_on = kind.handling is Handling.DEGRADED and not issubclass(kind, RunFailed)
     code = 0 if goes_on else kind.exit_code
-    return f"| `{kind.__name__}` | {event} | {kind.handling} | {code} |\n"
+    return f"- `{kind.__name__}` ({code}): {cause}.\n"
 
 
 if __name__ == "__main__":

@@ -148,7 +148,7 @@ class RunFailed(QuorumlabError):
 
 
 class LedgerFailed(QuorumlabError):
-    """The database reports an error that none of the following rows describes."""
+    """The database reports an error that has no class of its own."""
 
     message = UNAVAILABLE + "Committed results are kept"
 

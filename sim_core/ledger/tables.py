@@ -43,13 +43,20 @@ class Experiment(LedgerModel, table=True):
 
     name: str = Field(primary_key=True)
     key: str
+    """The hash of its points, replicates, steps and seed, and of the model's version."""
     revision: int = 1
+    """Grows by one with each extension."""
     state: str
+    """One of running, finished, failed and interrupted."""
     config: dict[str, Any] = Field(sa_column=Column(JSON, nullable=False))
     """The base configuration, as validated."""
     points: list[dict[str, Any]] = Field(sa_column=Column(JSON, nullable=False))
-    """label, settings (what differs from the base), values (what differs between points)."""
+    """label, settings (what differs from the base), values (what differs between points).
+
+    A point may also have `coordinates`, from which its label was made, and the `parts` that contain it.
+    """
     environment: dict[str, Any] = Field(sa_column=Column(JSON, nullable=False))
+    """The versions, machine and commit of the last command."""
     validation: dict[str, Any] | None = Field(default=None, sa_column=Column(JSON))
     created_at: float
     updated_at: float
@@ -70,10 +77,14 @@ class Run(LedgerModel, table=True):
     id: int | None = Field(default=None, primary_key=True)
     run_key: str
     config: dict[str, Any] = Field(sa_column=Column(JSON, nullable=False))
+    """The settings that affect results, with each data file as its SHA-256."""
     seed: int = Field(sa_type=BigInteger)
+    """The experiment's seed, or the run's own from `experiment.seeds`."""
     replicate: int
     model_version: str
+    """The hash of the built-in model's code. For a user's model it is 2, and the hash is in `config`."""
     detail: str
+    """The value of `ledger.detail`."""
     epoch: int = 0
     """Fencing token, incremented by each claim. Writes from an older epoch are dropped."""
     state: str = "planned"
@@ -106,6 +117,7 @@ class ExperimentRun(LedgerModel, table=True):
     horizon: int
     mlflow_run_id: str | None = None
     published: bool = False
+    """Whether MLflow has the run in its present state."""
     run_state: str = Field(default="planned", sa_column_kwargs={"server_default": "planned"})
     """In this experiment: planned, running, finished, failed or quarantined."""
     steps_done: int = Field(default=0, sa_column_kwargs={"server_default": "0"})
@@ -140,7 +152,9 @@ class CheckpointFile(LedgerModel, table=True):
 
     run: int = Field(primary_key=True, foreign_key="run.id")
     step: int = Field(primary_key=True)
+    """The step with which a run continues."""
     name: str = Field(index=True)
+    """The file in `checkpoints/`, which may hold several checkpoints."""
     first_byte: int
     n_bytes: int
     sha256: str
@@ -204,7 +218,7 @@ BLOCKS = _table_of_steps(
     Column("step", BigInteger, primary_key=True, autoincrement=False),
     *(Column(name, LargeBinary, nullable=False) for name in ("previous", "hash", "digests")),
 )
-"""Blocks of the hash chains, with the digests of all entry kinds."""
+"""Blocks of the hash chains: the previous hash, this step's, and 32 bytes for each kind's digest."""
 SERIES = Table(
     "series",
     LedgerModel.metadata,
@@ -214,7 +228,10 @@ SERIES = Table(
     Column("n_values", BigInteger, nullable=False),
     Column("array_json", String, nullable=False),
 )
-"""The values of a metric from a step on. Its rows are too long for a table WITHOUT ROWID."""
+"""The values of a metric from a step on. Its rows are too long for a table WITHOUT ROWID.
+
+`array_json` has numbers, null, "Infinity" and "-Infinity".
+"""
 STEP_METRIC_VIEW = {
     "sqlite": """
         CREATE VIEW step_metric AS

@@ -1,4 +1,4 @@
-"""The most active sources of alerts, see docs/guides/python.md."""
+"""The most active sources of alerts, see docs/reference/api.md."""
 
 from __future__ import annotations
 

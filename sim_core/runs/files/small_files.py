@@ -1,8 +1,9 @@
 """Store the small files of all runs in one SQLite file.
 
 A folder for each run would cost more than a short run does. A file is identified by its run's
-folder and its name in that folder, even if the folder does not exist. A workspace with a PostgreSQL
-ledger adds no files here, but may have some from release 0.5.0.
+folder and its name in that folder, even if the folder does not exist: the table is
+`file(folder, name, content)`. A workspace with a PostgreSQL ledger adds no files here, but may have
+some from release 0.5.0.
 
 Like a run's folder, the database is committed before the run's result. It is not part of the
 ledger, because private tables would then travel with each copy of the ledger's rows.

@@ -124,7 +124,19 @@ def describe(table: pa.Table, last_step: float | None) -> Description:
 
 
 def table_hash(table: pa.Table) -> str:
-    """Return the SHA-256 of a table's names, types and values; see docs/reference/ledger.md."""
+    """Return the SHA-256 of a table's names, types and values, whatever the version of Parquet.
+
+    It covers these parts of each column in turn, each after its length in 8 bytes, little-endian:
+
+    1. The column's name, in UTF-8.
+    2. A byte for each row: 1 if it has a value, or else 0.
+    3. If any row has a value, these parts of the rows that have one:
+
+       - a number, boolean (one byte), date or time: Arrow's name of the type; the values
+       - a string: `string`; the length of each in bytes, as uint32; the strings
+       - a list: `list`; the length of each, as uint32; parts 2 and 3 of all items
+       - a dictionary: parts 1 to 3 of each key
+    """
     digest = hashlib.sha256()
     for name, column in zip(table.column_names, table.columns, strict=True):
         for part in (name.encode(), *_parts(column.combine_chunks())):

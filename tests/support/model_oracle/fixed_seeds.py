@@ -59,7 +59,7 @@ REFUSAL = "All replicates share the seed in"
 
 
 def varied(given, seed):
-    """As docs/reference/model-seeds.md says."""
+    """As docs/reference/models.md says."""
     digest = hashlib.sha256(f"{seed}/fixed".encode()).digest()
     return (given + int.from_bytes(digest[:4], "little")) % 2**31
 

@@ -32,7 +32,7 @@ def rows_of(frame):
 
 
 def derived(seed, name):
-    """See docs/reference/model-seeds.md#derived-seeds."""
+    """See docs/reference/models.md#derived-seeds."""
     return int.from_bytes(hashlib.sha256(f"{seed}/{name}".encode()).digest()[:4], "little") % 2**31
 
 

@@ -23,7 +23,7 @@ DIRECT = """
 import hashlib, importlib, json, random, sys
 import numpy
 
-def derived(seed, name):  # docs/reference/model-seeds.md#derived-seeds
+def derived(seed, name):  # docs/reference/models.md#derived-seeds
     return int.from_bytes(hashlib.sha256(f"{seed}/{name}".encode()).digest()[:4], "little") % 2**31
 
 module, name, steps, runs = json.loads(sys.argv[1])

@@ -61,7 +61,9 @@ def reference(page: str, heading: str = "", folder: str = "reference") -> str:
     return text.partition(f"\n{heading}\n")[2].partition(f"\n{heading.split()[0]} ")[0]
 
 
-@pytest.mark.parametrize("name", ["write_configuration", "write_errors", "site_hooks"])
+@pytest.mark.parametrize(
+    "name", ["write_commands", "write_configuration", "write_errors", "site_hooks"]
+)
 def test_examples_of_the_scripts_hold(name: str) -> None:
     assert doctest.testmod(load(name)).failed == 0
 
@@ -75,7 +77,14 @@ def test_page_of_the_configuration_is_up_to_date() -> None:
     assert writer.page_with(writer.generated(), page) == page, "run docs/write_configuration.py"
     groups = {key.rpartition(".")[0] for key in known_keys()}
     keys = [key for key in known_keys() if key not in groups and not key.endswith(".kind")]
-    assert [key for key in keys if f"| `{key}` |" not in page] == []
+    listed = re.findall(r"(?m)^- `([\w.]+)[=`]", page)
+    assert [key for key in keys if key not in listed] == []
+
+
+def test_page_of_commands_is_up_to_date() -> None:
+    writer = load("write_commands")
+    page = reference("commands")
+    assert writer.page_with(writer.generated(), page) == page, "run docs/write_commands.py"
 
 
 def test_every_metric_is_described(make_model: Callable[..., NetworkModel]) -> None:
@@ -110,16 +119,22 @@ def test_every_flag_is_described() -> None:
     assert flags - described == set()
 
 
-def columns_below(heading: str) -> list[tuple[str, str]]:
-    """Return each name in a table of the page about the ledger, with the cell beside it."""
-    text = reference("ledger", f"### {heading}")
-    rows = re.findall(r"^\| (`[\w`, ]+`)(?: \*)? \| ([^|]*?) \|", text, flags=re.MULTILINE)
-    return [(name, cell) for names, cell in rows for name in re.findall(r"\w+", names)]
+def last_cell(heading: str, name: str) -> str:
+    """Return the last cell of a named row, in a table of the page about the ledger."""
+    (cell,) = re.findall(rf"(?m)^\| `{name}` .*\| (.+) \|$", reference("ledger", heading))
+    return cell
+
+
+def fields_of(kind: str) -> list[tuple[str, str]]:
+    """Return the name and type of each field that the page gives a kind of entries."""
+    groups = [group.partition(" `") for group in last_cell("## Entries", kind).split("; ")]
+    return [(name, type_) for type_, _, names in groups for name in re.findall(r"\w+", names)]
 
 
 @pytest.mark.parametrize("table", RECORDS, ids=lambda table: table.name)
 def test_every_column_of_the_ledger_is_described(table: Any) -> None:
-    assert [name for name, _ in columns_below(table.name)] == [c.name for c in table.columns]
+    names = re.findall(r"\w+", last_cell("## Tables", table.name))
+    assert names == [column.name for column in table.columns]
     assert f"version {HEAD} " in reference("ledger")
 
 
@@ -128,7 +143,7 @@ def test_types_of_ledger_entries_are_described(kind: str) -> None:
     lengths = {(): "", (2,): " × ⌈n_voters / 4⌉", (3,): " × n_features"}
     sized = {"proposal": proposal_dtype(3), "decision": decision_dtype(8)}
     dtype = sized.get(kind) or next(each.record for each in ENTRIES if each.name == kind)
-    assert columns_below(kind) == [
+    assert fields_of(kind) == [
         (name, dtype[name].base.str.lstrip("<|") + lengths[dtype[name].shape])
         for name in dtype.names or ()
     ]
