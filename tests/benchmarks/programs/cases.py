@@ -13,7 +13,7 @@ from quorumlab.flows.speed.benchmarks.measuring import Case
 from quorumlab.flows.speed.benchmarks.samples import Reading, measure_program, run_program
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
-from tests.benchmarks.programs import everyday, pool, thresholds, workloads
+from tests.benchmarks.programs import again, everyday, policies, pool, thresholds, workloads
 from tests.benchmarks.programs.shapes import Shape, scaled, shapes
 
 ROOT = Path(__file__).parents[3]
@@ -65,6 +65,8 @@ class Studies(Programs):
             self._everyday("mesa", "batch_run"),
             self._everyday("numpy", "pool_numpy"),
             self._start(),
+            self._again(),
+            self._policies(),
             self._everyday("seconds", "batch_run_seconds"),
             self._everyday("long", "batch_run_long"),
             *(self._shape(f"shape_{name}", name) for name in shapes()),
@@ -92,6 +94,20 @@ class Studies(Programs):
         run_script = partial(run_module, USUAL_STACK, str(self.scale))
         reference = Case("usual_stack", "s", run_script, warm_up=run_script)
         return Case("start", "s", self._sweep_of("start"), reference, self._tiny_shape())
+
+    def _again(self) -> Case:
+        first = partial(again.run_with_titles, ["Harvest"], *self.overrides)
+        edited = partial(again.run_with_titles, ["Harvest", "Yield"], *self.overrides)
+        name = " ".join(["first_command", *self.overrides])  # this reference is quorumlab too
+        return Case("again", "s", edited, Case(name, "s", first), self._tiny_shape())
+
+    def _policies(self) -> Case:
+        script = partial(run_module, policies.__name__)
+        warm_up = partial(script, "0")
+        reference = Case("pool_policies", "s", partial(script, str(self.scale)), warm_up=warm_up)
+        sweep = *policies.arguments(self.scale), *self.overrides
+        sample = partial(run_program, *sweep, files=[everyday.MODELS])
+        return Case("policies", "s", sample, reference, self._tiny_shape())
 
     def _sweep_of(self, shape: str) -> Callable[[], Reading]:
         sweep = everyday.arguments(shape, self.scale)
