@@ -125,7 +125,7 @@ logging:
   level: INFO # DEBUG, INFO, WARNING, ERROR
   format: human # json: an object per line
 
-# Profiling of the first run, see docs/built-in/experiments.md
+# Profiling of the first run, see docs/built-in/plugins.md
 profiling:
   kind: "off" # time, memory, growth: reports in experiments/NAME/profiles
 

@@ -95,96 +95,57 @@ plugins:
 nav:
   - Start:
       - Installation and contents: index.md
+      - your-study.md
       - tutorial/first-experiment.md
       - tutorial/your-own-model.md
       - tutorial/figures.md
       - tutorial/your-project.md
       - tutorial/whole-study.md
-      - glossary.md
-  - Main guides:
+  - Guides:
       - guides/sweep.md
       - guides/answers.md
-      - guides/compare.md
       - guides/metrics.md
       - guides/figures.md
       - guides/python.md
       - guides/edit.md
       - guides/troubleshooting.md
-  - More guides:
+      - guides/speed.md
+      - guides/thresholds.md
+      - guides/interventions.md
       - guides/analyse.md
       - guides/uncertainty.md
-      - guides/interventions.md
-      - guides/thresholds.md
       - guides/calibrate.md
       - guides/tables.md
       - guides/archive.md
-      - guides/reuse-and-checkpoints.md
-      - guides/agents.md
-      - guides/validation.md
-      - guides/project.md
-      - guides/speed.md
   - Operation:
       - guides/services.md
       - guides/mlflow.md
-      - guides/monitoring.md
       - guides/cluster.md
       - project/deployment.md
+      - guides/upgrade.md
   - Reference:
+      - reference/models.md
       - reference/commands.md
       - reference/configuration.md
-      - reference/settings.md
       - reference/api.md
-      - reference/input-tables.md
-      - reference/models.md
-      - reference/model-parameters.md
-      - reference/model-seeds.md
-      - reference/model-metrics.md
-      - reference/model-files.md
-      - reference/python-models.md
-      - reference/timing.md
       - reference/results.md
-      - reference/figures.md
-      - reference/run-tables.md
-      - reference/recovery.md
-      - reference/archives.md
       - reference/ledger.md
-      - reference/services.md
-      - reference/scheduled-studies.md
-      - reference/clusters.md
       - reference/errors.md
       - reference/limits.md
+      - explanation/statistics.md
+      - appendix/performance.md
+      - glossary.md
   - The built-in model:
       - built-in/first-experiment.md
-      - built-in/your-own-agent.md
-      - built-in/agents-and-engine.md
       - built-in/model.md
       - built-in/studies.md
       - built-in/laws.md
-      - built-in/metrics.md
-      - built-in/detectors.md
-      - built-in/experiments.md
       - built-in/traffic.md
       - built-in/plugins.md
-  - Upgrades:
-      - guides/upgrade.md
-      - releases/0.8.0.md
-      - releases/0.7.0.md
-      - releases/0.6.0.md
-      - releases/0.5.0.md
-      - releases/0.4.0.md
-      - releases/0.3.0.md
-      - releases/0.2.0.md
-  - Methods:
-      - explanation/statistics.md
-      - appendix/accuracy.md
-      - explanation/reliability.md
-      - appendix/performance.md
   - Project:
       - README: project/readme.md
       - Changes: project/changelog.md
       - Contributing: project/contributing.md
       - contributors/tests.md
-      - contributors/faults.md
-      - contributors/speed.md
       - contributors/upkeep.md
       - Security: project/security.md

@@ -1,4 +1,4 @@
-"""Write the tables of docs/built-in/detectors.md that come from whole runs on real data.
+"""Write the tables of docs/built-in/traffic.md that come from whole runs on real data.
 
     QUORUMLAB_DATA=FOLDER .venv/bin/python docs/write_real_data.py
 
@@ -31,7 +31,7 @@ from quorumlab.sim_core.built_in.engine.traffic.datasets import STREAMS
 from quorumlab.sim_core.results.means.intervals import Interval, interval
 from quorumlab.sim_core.runs.planning.plan import plan_runs
 
-PAGE = Path(__file__).resolve().parent / "built-in" / "detectors.md"
+PAGE = Path(__file__).resolve().parent / "built-in" / "traffic.md"
 BEGIN = "<!-- written by docs/write_real_data.py: begin -->"
 END = "<!-- written by docs/write_real_data.py: end -->"
 

@@ -45,7 +45,7 @@ metrics:
   from_step: 0
   auroc_every: 10
 
-# A change of policy during a run, see docs/built-in/experiments.md. Null sections are unchanged.
+# A change of policy during a run, see docs/built-in/plugins.md. Null sections are unchanged.
 # consensus and adversary are config groups: consensus@intervention.consensus=bft
 intervention:
   step: null # first step with the new policy; null: never

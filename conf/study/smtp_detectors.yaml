@@ -1,6 +1,6 @@
 # @package _global_
 # AUROC of every detector on the smtp set, fitted on half of its benign rows, learning off.
-# docs/built-in/detectors.md compares the results with other libraries.
+# docs/built-in/traffic.md compares the results with other libraries.
 defaults:
   - override /model: network
   - override /traffic: smtp

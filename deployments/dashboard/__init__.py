@@ -7,4 +7,8 @@ A page therefore keeps no connection. It passes a function of the ledger to `com
 `query(run_table, name)`. That opens the ledger for reading, and caches the answer until the ledger
 changes. If the ledger is unavailable, the visitor sees the last answer with a warning. `queries.py` has
 the functions that several pages share, and `components.live` makes a part of a page refresh itself.
+
+The page *Network* simulates a run again instead of storing its nodes. Rows for each node and step
+would be far larger than the rest of the ledger, and a replay can be checked against the stored
+hashes.
 """

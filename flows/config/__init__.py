@@ -16,4 +16,10 @@ A command becomes points in four stages. This package has the first two, and `fl
 
 For example, `-m --model shop.py:run parameters.tills=1,2` gives one configuration and the points
 `tills-1` and `tills-2`.
+
+The references in `${calc:...}` are operands, and are never pasted in as text. Pasting would make
+`${x}  2` negative for a negative x, and would let a string become arithmetic.
+
+A study names its model with `model`, and not with `program`. In a project, `program` already keeps
+the other settings of the default model, and existing studies rely on that.
 """

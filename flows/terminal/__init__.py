@@ -13,4 +13,14 @@ and columns from large tables. Warnings are never truncated.
 
 Rich would read a label such as `[red]` as markup, so strings from users are passed through
 `for_terminal`.
+
+`flows/terminal/` is outside `cli/`, and `sim_core/text/` outside `system/`. Either move would make
+a cycle: `launch.py` prints through the terminal, and the folders import the settings, which import
+`text`.
+
+Printed tables are columns of values, and no data frames, because `profile=edge` prints them without
+loading pandas.
+
+Ctrl-C prints no answer. Reading and analysing the runs can take longer than the user wants to wait,
+so the command names the page or command that does it.
 """

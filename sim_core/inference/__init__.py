@@ -41,4 +41,8 @@ verdict is `better`.
 
 `changes` compares results and times with earlier ones, and `descriptive` has the statistics of
 figures.
+
+The t tests take their distributions from `scipy.special`, and are tested against `scipy.stats`.
+Importing the latter would make a small `compare` a third slower, and its tests have no correction
+for skewness.
 """

@@ -18,6 +18,12 @@ The docstring of a field is its text in docs/reference/configuration.md and in P
 an edit, run `docs/write_configuration.py`. A field marked `readOnly` is filled in by quorumlab, and
 is not on that page. `schema.py` explains `Added`, and `ledger/earlier/settings.py` has the keys
 that stored experiments may have under another name.
+
+`experiment.question` is a key, because a report should open with the study's own question. A
+comment in the file would not reach the ledger, an archive or the dashboard.
+
+`experiment.labels` exists so that a study can become a grid and keep its labels. Commands and
+scripts name points such as `colluders-0.51`.
 """
 
 from quorumlab.sim_core.settings.experiment import AdaptationConfig as AdaptationConfig

@@ -11,6 +11,8 @@ apart, so `merged` can make one warning of them: "a is late. Likewise for b, c."
 A warning is stored as the JSON of its fields. Earlier releases stored sentences, and plug-ins may give
 them. `ledger/earlier/plain_warnings.py` converts these when they are read, and does the guessing for them.
 A warning becomes a string again only in an output.
+
+A warning is called `Doubt` in the code, since stored settings and runs have that word as a key.
 """
 
 from __future__ import annotations

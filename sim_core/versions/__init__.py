@@ -34,4 +34,7 @@ last run's. The next command does not take `out.csv` for a new input, and so can
 
 This package is not part of `user_models/`, because `tasks/` calls delivery, which needs nearly all of it,
 and the engine must not import a model's package.
+
+`sim_core/versions/` is outside `user_models/`. The engine delivers the outputs of runs, delivery
+needs nearly all of that package, and the engine must not import a model's package.
 """

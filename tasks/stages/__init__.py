@@ -19,4 +19,7 @@ Results pass from `simulate` to the later stages through the ledger, not in memo
 experiment resumable. Suppose that a command is killed after 70 of 100 runs. When the user repeats
 the command, it goes through all stages again, simulates the 30 missing runs, and reports the answer
 for all 100.
+
+Validation, plots and uploads are skipped if the hash of their content is unchanged. Repeating a
+command is then cheap, and still finds damage. `verify` skips nothing.
 """

@@ -11,6 +11,9 @@ A test is nightly if it is in tests/nightly, or has the mark `nightly`. With
 The long tests take turns, so that a night stays within `NIGHT_SECONDS`. Most of them test a statistical
 claim with fixed seeds, and would lose their power with a smaller sample. So each one keeps its size, and
 runs once a week. The tests that generate their cases draw new ones each time.
+
+The nightly oracles take new seeds each day. A few new cases each night find more than the same
+thousands again. `make oracle` and `make sequences` run large numbers.
 """
 
 import hashlib

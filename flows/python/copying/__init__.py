@@ -35,4 +35,8 @@ its variables, and lacks whatever the top level has done to a library, and neith
 6. `lost_changes.py` finds changes to other modules that the model file does not reproduce.
    `left_state.py` finds state that an earlier call of the model has left in the copied variables.
    Both read source code, with `tracing.py` and `lookups.py`, and lead to `refusals.py`.
+
+A changed module is found by reading its source, and not by comparing a run with a call of the live
+object. That call would check only one point, could name no variable, and would run the user's model
+in the user's own process where there is no fork.
 """

@@ -18,4 +18,10 @@ user's function has drawn.
 
 For example, `{x: rate, y: wait, color: tills}` becomes one `Axes` with a `Line2D` for each number of tills,
 labelled `1`, `2` and `3`, and an error bar at each rate.
+
+Descriptions are drawn without seaborn. seaborn computes its own estimates, while our drawing code
+may only place rows. It is installed for users' functions.
+
+`Results.figure` takes `ax`. A paper's figure often joins panels with different axes, which no
+description can say. With `ax`, a function of four lines does it, and no further field is needed.
 """

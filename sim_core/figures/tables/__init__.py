@@ -40,4 +40,10 @@ of each cell by the mean at dose 0 and the same size, and averages these ratios 
 
 One rule holds for every kind: nothing is dropped or replaced silently. A note reports each average
 and each omission. If a counterpart is missing, such as a point's control, the figure is refused.
+
+A factor that cannot be averaged gets a role, and the figure is not refused. The picture is then
+true and complete, and a figure of an earlier release is still drawn.
+
+A clock is recognised by its name. The last value of any series is an outcome too, and released
+figures draw one such outcome over another.
 """

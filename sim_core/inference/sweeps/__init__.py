@@ -45,4 +45,15 @@ claim is "rises with dose only where treated is true", although the mean curve s
 
 After a change here, run `python -m tests.support.statistics.claims 2000`. It checks the claims
 against surfaces whose formulas are known.
+
+Lines are found from the points' values, and not from the parts of a study. The same points then
+give the same claims as a study, a table of points or another program's file. The price is that a
+parameter which one part does not use still separates that part's lines. The one exception is parts
+that cover the same grid, whose names become a factor (`sim_core/inference/sweeps/scenarios.py`).
+
+A value that no point has is an error in `where`, and is not rounded to the nearest. The answer
+would otherwise be about another slice than the user believes.
+
+A slice has the outcomes of the whole experiment, so that two slices can be compared. A scheduled
+check ignores a study's slice, since a regression outside it is still one.
 """

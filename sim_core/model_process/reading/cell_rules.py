@@ -1,4 +1,10 @@
-"""The rules for totals and decimal signs in a model's tables. `compare` uses them too."""
+"""The rules for totals and decimal signs in a model's tables. `compare` uses them too.
+
+Three readers decide differently about a last row called `Total`, although they share its words.
+Their mistakes cost differently. A total that `compare` keeps falsifies a mean, so the label
+suffices there, with a note. A scenario that is dropped is never simulated, so its numbers must add
+up. In a model's own table, another rule would give new numbers under the keys of stored runs.
+"""
 
 from __future__ import annotations
 

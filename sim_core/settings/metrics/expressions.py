@@ -12,6 +12,9 @@ a run that has stopped counts with its final value there. This run stops after t
 >>> dead = [0, 1, 5]
 >>> [parse_expression(text).evaluate(dead, horizon=5) for text in ("mean(dead)", "mean(dead[0:])")]
 [2.0, 3.2]
+
+`missing(NAME)` is the only expression that outcomes needed. All others are undefined for a run
+without a value, so none could count such runs.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The study of docs/built-in/agents-and-engine.md gives the same answer on both forms of the model."""
+"""The study of docs/built-in/plugins.md gives the same answer on both forms of the model."""
 
 import re
 
@@ -10,7 +10,7 @@ from tests.support.commands.inline import call
 from tests.support.commands.projects import write
 from tests.support.docs.pages import ROOT, blocks_of
 
-PAGE = ROOT / "docs" / "built-in" / "agents-and-engine.md"
+PAGE = ROOT / "docs" / "built-in" / "plugins.md"
 SERVICES_OFF = "orchestrator=none tracking=off validation=off output.plots=false"
 
 

@@ -93,6 +93,7 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
 @pytest.mark.parametrize(
     "script",
     [
+        "docs/write_commands.py",
         "docs/write_configuration.py",
         "docs/write_errors.py",
         "docs/write_real_data.py",

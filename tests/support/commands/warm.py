@@ -3,6 +3,10 @@
 Imports take longer than a small experiment. A fork is still a real process in a session of its own:
 it can be killed, gets signals, and starts its own workers. Tests of imports, of memory or of the
 start itself need a new interpreter. `QUORUMLAB_COLD=1` gives one to every program.
+
+Most integration tests start a model in a warm fork. Imports would take an eighth of their time. The
+oracle of models, most of the nightly folder and commands in other processes still test the real
+start.
 """
 
 import atexit

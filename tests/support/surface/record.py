@@ -72,8 +72,10 @@ def overrides(root):
 
 def manual(root):
     """Return the text of the pages for users of today's product."""
-    others = {"contributors", "decisions", "releases"}
-    pages = [page for page in root.glob("docs/**/*.md") if page.parent.name not in others]
+    others = {"contributors", "decisions", "upgrade"}
+    pages = [
+        page for page in root.glob("docs/**/*.md") if not others & {page.parent.name, page.stem}
+    ]
     return "\n".join(page.read_text() for page in (root / "README.md", *pages))
 
 

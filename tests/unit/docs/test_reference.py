@@ -90,14 +90,14 @@ def test_page_of_commands_is_up_to_date() -> None:
 def test_every_metric_is_described(make_model: Callable[..., NetworkModel]) -> None:
     model = make_model()
     of_runs = [*summarise(model.state, model.traffic.targets, 12)[0], *RESOURCE_METRICS, "cost"]
-    page = reference("metrics", "## Run metrics", "built-in")
+    page = reference("model", "### Run metrics", "built-in")
     assert [name for name in of_runs if f"\n| `{name}` |" not in page] == []
     of_steps = [
         *METRIC_COUNTS,
         *METRIC_VALUES,
         *derived_ratios({key: [0] for key in METRIC_COUNTS}),
     ]
-    page = reference("metrics", "## Step metrics", "built-in")
+    page = reference("model", "### Step metrics", "built-in")
     assert [name for name in of_steps if f"`{name}`" not in page] == []
     guide = (ROOT / "deployments" / "README.md").read_text("utf-8")
     assert [name for name in METRICS if f"`{name}`" not in guide] == []

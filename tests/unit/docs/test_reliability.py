@@ -10,7 +10,7 @@ FAULTS = ROOT / "tests/nightly/end_to_end/faults"
 
 
 def test_the_matrix_names_every_fault_test_and_no_other() -> None:
-    page = (ROOT / "docs" / "contributors" / "faults.md").read_text("utf-8")
+    page = (ROOT / "docs" / "contributors" / "tests.md").read_text("utf-8")
     _, *rows = re.findall(r"(?m)^\| .+ \| (.+) \|$", page.partition("## Real faults")[2])
     names = tuple(re.findall(r"`(\w+)`", " ".join(rows)))
     code = "".join(path.read_text("utf-8") for path in FAULTS.glob("test_*.py"))

@@ -1,6 +1,7 @@
-"""docs/built-in/your-own-agent.md from the wheel, and what a user does next with that project."""
+"""The agents of docs/built-in/plugins.md from the wheel, and what a user does next with that project."""
 
 import json
+import re
 import runpy
 
 import pytest
@@ -11,13 +12,13 @@ from tests.integration.end_to_end.story.conftest import services_of
 from tests.integration.end_to_end.story.test_story import ended, next_night, run
 from tests.support.commands.installed import install, wheel
 from tests.support.commands.projects import ran
-from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of, commands_of, execute
+from tests.support.docs.pages import ROOT, blocks_of, commands_of, execute, text_of
 
 __all__ = ["wheel"]
 pytestmark = pytest.mark.timeout(1_800)
-TUTORIAL = ROOT / "docs" / "built-in" / "your-own-agent.md"
-INIT, _, STUDY, SWEEP = commands_of(TUTORIAL)
-TRUSTING, *_, BATCH, APP = (each.text for each in blocks_of(TUTORIAL) if each.language == "python")
+TUTORIAL = ROOT / "docs" / "built-in" / "plugins.md"
+INIT, _, STUDY, SWEEP, *_ = commands_of(TUTORIAL)
+TRUSTING, _, BATCH, APP, *_ = (b.text for b in blocks_of(TUTORIAL) if b.language == "python")
 QUICK = ("orchestrator=none", "tracking=off", "output.plots=false", "experiment.replicates=1")
 SCRIPT = """
 import quorumlab.mesa
@@ -79,7 +80,9 @@ def test_tutorial_leads_to_a_verdict_in_mlflow(project, services):
     output = run(project, *STUDY)
     with (project.folder / "model.py").open("a") as file:
         file.write(f"\n\n{TRUSTING}\n")
-    assert_output_is_shown(TUTORIAL, output + run(project, *SWEEP))
+    printed = " ".join((output + run(project, *SWEEP)).split())
+    verdicts = re.findall(r"`(\w+ is \w+ in \w+)`", text_of(TUTORIAL))
+    assert [verdict in printed for verdict in verdicts] == [True] * 4, printed
     client = MlflowClient(services.mlflow)
     groups = [each.experiment_id for each in client.search_experiments()]
     (found,) = client.search_runs(groups, "run_name = 'trust'")

@@ -209,7 +209,7 @@ def note_first_times(model: OracleModel) -> None:
 
 
 def summary(model: OracleModel) -> dict[str, float | None]:
-    """Return the summary of the run so far, by docs/built-in/metrics.md."""
+    """Return the summary of the run so far, by docs/built-in/model.md."""
     rows = [r for r in model.rows if r["step"] >= model.config.metrics.from_step]
     total = {name: float(sum(r[name] for r in rows)) for name in METRICS.names or ()}
     tp, fp, tn, fn = (total[f"honest_{name}"] for name in ("tp", "fp", "tn", "fn"))

@@ -40,7 +40,7 @@ def test_study_gives_what_the_model_gives_by_hand():
 
 @pytest.mark.nightly
 def test_agent_that_votes_twice_is_quarantined():
-    blocks = blocks_of(ROOT / "docs/built-in/your-own-agent.md")
+    blocks = blocks_of(ROOT / "docs/built-in/plugins.md")
     with Path("model.py").open("a") as file:
         file.writelines(block.text for block in blocks if "class Eager" in block.text)
     points = {voter: [f"parameters.voter={voter}"] for voter in ("plain", "eager")}

@@ -3,7 +3,7 @@
 `fit-all`: the warm-up is the unlabelled rows that are scored. `normal-only`: it is half of the benign
 rows, and the rest is scored; for KDDTest+ it is the benign rows of KDDTrain+_20Percent. Numeric
 columns, scaled to the mean and standard deviation of the warm-up, in which constant ones are dropped.
-One node, learning off. `docs/built-in/detectors.md` has the table.
+One node, learning off. `docs/built-in/traffic.md` has the table.
 """
 
 from __future__ import annotations
