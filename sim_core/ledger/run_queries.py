@@ -103,13 +103,20 @@ def has_run(ledger: ExperimentTables, name: str, *conditions: ColumnElement[bool
         return connection.execute(first.limit(1)).first() is not None
 
 
-def are_stored(ledger: ExperimentTables, keys: Mapping[int, str]) -> bool:
-    """Return whether the ledger has attempts with all these numbers and run keys."""
-    stored = select(RUNS.c.id, RUNS.c.run_key)
+def are_stored(ledger: ExperimentTables, runs: Mapping[int, tuple[str, float | None]]) -> bool:
+    """Return whether the ledger still has some attempts.
+
+    Args:
+        ledger: The ledger to look in.
+        runs: The run key and the time of the first claim, by number. A run that is deleted and
+            simulated again may differ only in that time. None stands for any time.
+    """
+    stored = select(RUNS.c.id, RUNS.c.run_key, RUNS.c.claimed_at)
     with ledger.reading() as connection:
-        for part in in_parts(list(keys)):
+        for part in in_parts(list(runs)):
             rows = connection.execute(stored.where(among(RUNS.c.id, part))).all()
-            if len(rows) < len(part) or any(keys[number] != key for number, key in rows):
+            same = sum(runs[number] in ((key, time), (key, None)) for number, key, time in rows)
+            if same < len(part):
                 return False
     return True
 

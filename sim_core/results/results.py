@@ -24,6 +24,7 @@ from quorumlab.sim_core.results.records.units import Units
 from quorumlab.sim_core.results.series.steps import steps_frame, with_settings
 from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.points.slices import Where
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import Definition
 from quorumlab.sim_core.system.folders.workspace import existing_workspace
 from quorumlab.sim_core.text.doubts import Doubt
@@ -154,7 +155,8 @@ class ExperimentResults:
             UserError: the runs or their workspace have been deleted.
         """
         existing_workspace(self._ledger.workspace)
-        if not are_stored(self._ledger, {run.number: run.run_id for run in self.records}):
+        runs = {run.number: (run.run_id, _first_claim(run)) for run in self.records}
+        if not are_stored(self._ledger, runs):
             raise UserError(
                 "runs of these results have been deleted from the workspace, so their steps cannot be read",
                 advice="Load the experiment again, or run it again if it has been deleted",
@@ -169,6 +171,11 @@ class ExperimentResults:
     def labels(self) -> list[str]:
         """Labels of the points."""
         return [point["label"] for point in self.point_descriptions]
+
+
+def _first_claim(run: RunRecord) -> float | None:
+    """Return when a finished run began. Any other run may still begin, or start over."""
+    return (run.stored.claimed_at or None) if run.state == State.FINISHED else None
 
 
 def collect_results(

@@ -27,6 +27,14 @@ MODEL = """
             "grid": [[size, 0], [0, size]],
             "rules": [{"rule": rule, "wait": size * len(rule)} for rule in ("a", "bb")],
         }
+
+    class Frog:
+        def __init__(self, seed=0):
+            self.hops = 0
+
+        def step(self):
+            self.hops += 1
+            return {"hops": self.hops}
 """
 SIZES = [1, 2, 3]
 REPLICATES = 4
@@ -104,6 +112,27 @@ def test_steps_of_deleted_runs_are_not_taken_from_those_that_got_their_numbers(t
     with pytest.raises(UserError, match="no workspace at"):
         _ = gone.steps
     assert gone.means["size"].tolist() == [5]
+
+
+def test_steps_of_deleted_runs_are_not_taken_from_their_repetitions(tmp_path):
+    def walk(n_steps):
+        return quorumlab.run(
+            *SETTINGS,
+            model="pond.py:Frog",
+            steps=n_steps,
+            replicates=1,
+            name="frog",
+            workspace=tmp_path / "w",
+            quiet=True,
+        )
+
+    short = walk(3)
+    long = walk(6)
+    assert short.steps["hops"].tolist() == [1, 2, 3]
+    assert call("clean", "frog", "--yes", "--workspace", str(tmp_path / "w")).code == 0
+    walk(2)
+    with pytest.raises(UserError, match="have been deleted"):
+        _ = long.steps
 
 
 @pytest.mark.parametrize(
