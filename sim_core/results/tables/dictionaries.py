@@ -58,7 +58,7 @@ def _small_forms(records: Sequence[RunRecord]) -> Iterator[tuple[str, set[str]]]
 def _with_entries(
     workspace: Path, records: list[RunRecord], table: str, names: set[str]
 ) -> list[RunRecord]:
-    from quorumlab.sim_core.results.tables.entries import has_plain_entries
+    from quorumlab.sim_core.results.tables.entries import can_be_split, has_plain_entries
     from quorumlab.sim_core.results.tables.run_tables import RunTables  # imports pandas
 
     tables = RunTables(workspace, records, table)
@@ -67,11 +67,14 @@ def _with_entries(
     is_counter = any(table in run.details.get(COUNTERS, ()) for run in records)
     columns = MetricColumns()
     updated = {}
+    lengths = set[int]()
     for part in tables.parts:
         run = part.run
+        rows = tables.read(part, ["key", "value"]).to_pylist()
+        lengths.update(len(row["key"]) for row in rows if isinstance(row["key"], list))
         entries = {
             name: float(row["value"])
-            for row in tables.read(part, ["key", "value"]).to_pylist()
+            for row in rows
             if isinstance(row["value"], int | float)
             for name in names.intersection(f"{table}.{each}" for each in _spellings(row["key"]))
         }
@@ -82,7 +85,9 @@ def _with_entries(
         updated[run.number] = replace(run, metrics=metrics, details=run.details | note)
     for run in tables.lacking if has_plain_entries(tables.schema) else ():
         own = [name for name in run.metrics if name in names]
-        if own or table in run.details.get(COUNTERS, ()):
+        keys = (name.removeprefix(f"{table}.") for name in own)
+        has_dictionary = own or table in run.details.get(COUNTERS, ())
+        if has_dictionary and can_be_split(keys, tables.schema, lengths):
             small = run.details.get(SMALL, {}) | {table: own}
             updated[run.number] = replace(run, details=run.details | {SMALL: small})
     return [updated.get(run.number, run) for run in records]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterable
+
 import pyarrow as pa
 
 from quorumlab.sim_core.results.records.record import RunRecord
@@ -9,16 +11,30 @@ from quorumlab.sim_core.runs.records.stored import SMALL
 
 
 def has_plain_entries(schema: pa.Schema) -> bool:
-    """Return whether the values are numbers, and each key can be read from the name of its metric."""
+    """Return whether the values are numbers, and keys of this type can be read from the names of metrics."""
     key = schema.field("key").type
     value = schema.field("value").type
     if not (
         pa.types.is_integer(value) or pa.types.is_floating(value) or pa.types.is_boolean(value)
     ):
         return False
-    if pa.types.is_list(key):  # dots separate the items in a name, so none may contain a dot
-        return bool(pa.types.is_integer(key.value_type))
-    return not pa.types.is_nested(key)
+    if pa.types.is_list(key):
+        return bool(pa.types.is_integer(key.value_type) or pa.types.is_string(key.value_type))
+    return not (pa.types.is_nested(key) or pa.types.is_duration(key))
+
+
+def can_be_split(keys: Iterable[str], like: pa.Schema, lengths: Collection[int]) -> bool:
+    """Return whether dots only separate the items of tuples, and are not part of a string in one.
+
+    Args:
+        keys: The keys as the names of metrics have them.
+        like: The schema of the other runs' tables.
+        lengths: The lengths of the tuples in those tables.
+    """
+    kind = like.field("key").type
+    if not (pa.types.is_list(kind) and pa.types.is_string(kind.value_type)):
+        return True
+    return len(lengths) == 1 and all(key.count(".") + 1 in lengths for key in keys)
 
 
 def entries_of(run: RunRecord, name: str, like: pa.Schema) -> pa.Table:

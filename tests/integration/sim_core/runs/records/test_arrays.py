@@ -26,6 +26,14 @@ def tally(seed=0):
 def degrees(seed=0):
     return {"of": {i: i % 7 for i in range(seed)}, "edges": {(i, i + 1): i / 2 for i in range(seed)}}
 
+def trips(seed=0):
+    from datetime import timedelta
+    return {
+        "routes": {(f"s{i}", "end"): i for i in range(seed)},
+        "dotted": {(f"St. {i}", "end"): i for i in range(seed)},
+        "delays": {timedelta(minutes=i): i for i in range(seed)},
+    }
+
 def field(n=3, seed=0):
     return np.full((n, n), n)
 
@@ -108,6 +116,17 @@ def test_table_of_a_dictionary_has_the_runs_where_it_is_small():
         (2, 3, 1),
         (3, 4, 1.5),
     ]
+
+
+def test_table_of_a_dictionary_has_small_runs_only_with_their_true_keys():
+    seeds = ("experiment.seeds=[2,201]", "experiment.replicates=2", "check_seed=false")
+    ran("--model", "m.py:trips", *seeds, "output.tables=true", name="trips")
+    results = quorumlab.load("trips")
+    routes = results.table("routes")
+    assert list(map(tuple, routes["key"])) == [(f"s{i}", "end") for n in (2, 201) for i in range(n)]
+    for name in ("dotted", "delays"):
+        with pytest.warns(UserWarning, match=f"no table {name}"):
+            assert len(results.table(name)) == 201
 
 
 def test_run_may_return_only_an_array():
