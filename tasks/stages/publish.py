@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -21,7 +21,7 @@ from quorumlab.tasks.mlflow.job import Published, Written, job_of
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.mlflow.store.client import patiently
-from quorumlab.tasks.mlflow.store.database import DATABASE
+from quorumlab.tasks.mlflow.store.database import has_run
 from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.report.files.generated import GeneratedFiles
 from quorumlab.tasks.report.files.result_folder import VERDICT
@@ -69,10 +69,11 @@ def publish(
         # Another command is extending the experiment or repeating a run, and will publish.
         return outcome
     # The calling program starts a new MLflow run each time, so the results must be published again.
-    again = again or session.config.tracking.kind == "mlflow_caller" or _has_lost_store(session)
+    again = again or session.config.tracking.kind == "mlflow_caller"
     if not (again or publisher) and made.are_current() and all(r.stored.published for r in ended):
         run_ids = {r.label: r.stored.mlflow_run_id for r in ended if r.stored.mlflow_run_id}
-        return replace(outcome, publication=Publication(run_ids))
+        if not _has_lost_runs(session, run_ids.values()):
+            return replace(outcome, publication=Publication(run_ids))
     try:
         with session.stage("publish", "publishing to MLflow"):
             fault_point("publish.begin")
@@ -89,9 +90,10 @@ def publish(
     return replace(outcome, publication=Publication(runs))
 
 
-def _has_lost_store(session: Session) -> bool:
+def _has_lost_runs(session: Session, run_ids: Iterable[str]) -> bool:
+    """Return whether the workspace's MLflow database was deleted since it got these runs."""
     is_local = session.config.tracking.kind == "mlflow_local"
-    return is_local and not (session.workspace.folder / DATABASE).exists()
+    return is_local and not has_run(session.workspace.folder, next(iter(run_ids), ""))
 
 
 def _restore_verdict(session: Session) -> None:

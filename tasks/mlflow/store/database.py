@@ -59,6 +59,19 @@ def provide_database(workspace: Path) -> None:
     _follow_move(path)
 
 
+def has_run(workspace: Path, run_id: str) -> bool:
+    """Return whether the workspace's database can be read and has a run. MLflow is not imported."""
+    path = workspace.absolute() / DATABASE
+    if not path.exists() or mark_of_other_host(workspace):
+        return False
+    try:
+        with closing(connect_read_only(path)) as database:
+            found = database.execute("SELECT 1 FROM runs WHERE run_uuid = ?", [run_id]).fetchall()
+    except sqlite3.Error:  # the publication that follows reports the cause
+        return False
+    return bool(found)
+
+
 def _create(path: Path) -> None:
     from mlflow import MlflowClient
 

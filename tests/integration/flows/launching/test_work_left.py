@@ -69,11 +69,14 @@ def test_changed_checks_lost_files_and_damage_are_found_without_a_flow_run():
 def test_deleted_mlflow_gets_the_experiment_again():
     run("orchestrator=none", "validation=off")
     run("validation=off")
+    other = "orchestrator=none", "validation=off", "experiment.name=other"
+    assert call(*STUDY, *other).code == 0
     for file in Path("workspace").glob("mlflow.db*"):
         file.unlink()
     run("validation=off")
+    assert call(*STUDY, *other).code == 0  # it finds a database, but not its runs
     with closing(sqlite3.connect("workspace/mlflow.db")) as mlflow:
-        assert mlflow.execute("SELECT status FROM runs").fetchall() == [("FINISHED",)] * 3
+        assert mlflow.execute("SELECT status FROM runs").fetchall() == [("FINISHED",)] * 6
 
 
 def test_stopping_rule_needs_a_flow_run_only_with_other_settings():
