@@ -180,6 +180,33 @@ def clause_of_extreme(layout: Layout, extreme: Extreme) -> str:
     return f"is {superlative} at {settings} ({plain(extreme.value)})"
 
 
+def example_of_pair(response: Response, pair: FactorEffect) -> str:
+    """Quote the two ends of the curve that changes most, if a number interacts with a choice."""
+    surface = response.surface
+    if surface is None:
+        return ""
+    along, across = map(surface.layout.axis, pair.factors)
+    factor = surface.layout.factors[along]
+    partner = surface.layout.factors[across]
+    if not factor.is_number or partner.is_number:
+        return ""
+    ends = {}
+    for code, level in enumerate(partner.levels):
+        curve = surface.curve(along, surface.codes[:, across] == code)
+        if curve and curve.levels == list(factor.levels):
+            places = [0, len(curve.levels) - 1]
+            if not curve.quoted_only_where(places) and (means := curve.quoted(places)):
+                ends[level] = means
+    if not ends:
+        return ""
+    level = max(ends, key=lambda each: np.ptp(ends[each]))
+    first, last = distinct(ends[level])
+    return (
+        f"where {partner.short_name} is {partner.text(level)}, {first} at {factor.short_name} "
+        f"{factor.text(factor.levels[0])} and {last} at {factor.text(factor.levels[-1])}"
+    )
+
+
 def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -> Clauses:
     """Return the predicate for one factor of scattered points, based on its mean curve alone."""
     factor = layout.factor(effect.factors[0])

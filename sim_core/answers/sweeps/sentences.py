@@ -20,6 +20,7 @@ from quorumlab.sim_core.answers.sweeps.clauses import (
     clause_of_claims,
     clause_of_effect,
     clause_of_extreme,
+    example_of_pair,
 )
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.pairing import mean_of
@@ -79,7 +80,8 @@ def on_response(
         pair for pair in pairs if pair.share >= NOTABLE or not clauses or unnamed & {*pair.factors}
     ]
     if pairs:
-        remarks.append(_on_pairs(layout, pairs, is_first=not clauses))
+        example = "" if pairs[0].factors[0] in clauses else example_of_pair(response, pairs[0])
+        remarks.append(_on_pairs(layout, pairs, example, is_first=not clauses))
     if description.extreme is not None:
         remarks.insert(
             len(remarks) - bool(pairs and clauses), clause_of_extreme(layout, description.extreme)
@@ -123,11 +125,15 @@ def _of_sample(layout: Layout, response: Response) -> dict[str, Clauses]:
     return clauses
 
 
-def _on_pairs(layout: Layout, pairs: Sequence[FactorEffect], *, is_first: bool) -> str:
+def _on_pairs(
+    layout: Layout, pairs: Sequence[FactorEffect], example: str, *, is_first: bool
+) -> str:
     both = "{} and {}".format(*map(layout.short_name, pairs[0].factors))
     text = f"depends on {both} together" if is_first else f"{both} interact"
     if not layout.is_grid:
         text += f" ({percent(round(pairs[0].share, 2))})"
+    elif example:
+        text += f" ({example})"
     n_more = len(pairs) - 1
     if n_more:
         noun = "pair" if n_more == 1 else "pairs"

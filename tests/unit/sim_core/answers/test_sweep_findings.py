@@ -62,3 +62,13 @@ def test_sample_keeps_its_factors_beside_a_swept_one(n_rules):
     _, low, _, high, means, _ = glance_at(sweep, {}).cells[0]
     expected = [5 - 4 * float(a) + (n_rules - 1) / n_rules / 2 for a in (low, high)]
     assert list(map(float, means.split(" to "))) == pytest.approx(expected, abs=0.2)
+
+
+def test_interaction_without_a_shape_quotes_the_curve_that_changes_most():
+    def share(k, beta, rule):  # each seed moves both curves, so that neither is clear alone
+        fall = beta * (2 + 0.05 * k) + 9 * (k - 2) if rule == "old" else 0
+        return 30 - fall + 9 * beta * (k - 2)
+
+    runs = runs_of(share, grid(beta=[0, 1, 2], rule=["new", "old"]))
+    (text, *_) = answer_of(report_of(runs)).texts
+    assert "(where rule is old, 30 at beta 0 and 25.8 at 2)" in text
