@@ -10,6 +10,7 @@ from statistics import mean, median
 import numpy as np
 
 from quorumlab.flows.speed.estimates.trial import TriedRun, time_together, try_run, warm_up
+from quorumlab.sim_core.errors import DataError
 from quorumlab.sim_core.model_interface.binder import Binder
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -88,7 +89,7 @@ def _time_in_batches(
     }
     faster = [point for point, batch in batches.items() if len(batch) > 1]
     gains = {
-        point: _seconds_per_run(batches[point], binder) / alone[point].seconds
+        point: _share_in_a_batch(batches[point], alone[point], binder)
         for point in faster[:BATCHED_POINTS]
     }
     return {
@@ -111,9 +112,13 @@ def _choose_batch(specs: Sequence[RunSpec], alone: TriedRun) -> Sequence[RunSpec
     return specs[: min(BATCH_RUNS, int(BATCH_SECONDS / alone.seconds))]
 
 
-def _seconds_per_run(batch: Sequence[RunSpec], binder: Binder) -> float:
+def _share_in_a_batch(batch: Sequence[RunSpec], alone: TriedRun, binder: Binder) -> float:
+    """Return the time of a run in a batch, divided by its time alone."""
     first = batch[0]
     warm_up(first, binder)
     size = Sizing.of(first.model).together(first.config)
     parts = (batch[start : start + size] for start in range(0, len(batch), size))
-    return mean(time_together(part, BATCH_SECONDS) for part in parts)
+    try:
+        return mean(time_together(part, BATCH_SECONDS) for part in parts) / alone.seconds
+    except DataError:  # the replicates' data do not fit together, so a worker runs them one by one
+        return 1.0

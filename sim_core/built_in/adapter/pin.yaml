@@ -108,7 +108,7 @@ files:
 
   traffic/scaling.py: e756c3bb3763663c51304771434264a3
 
-  traffic/side_by_side.py: 309724c17df5f309db87161073f4f5b7
+  traffic/side_by_side.py: ef58e648125b3e321fc9dad4440d52b8
 
   traffic/smtp.py: 9c66c90b03b899c2b469cd5daef1e402
 

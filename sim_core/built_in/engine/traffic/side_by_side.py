@@ -16,16 +16,18 @@ class SideBySide:
     """Forwards each call to the source of the replicate that owns the nodes."""
 
     def __init__(self, sources: Sequence[Traffic], n_nodes: int) -> None:
-        """Join sources whose targets are the same.
+        """Join sources whose features and targets are the same.
 
         Raises:
-            DataError: the targets differ, so the replicates must be simulated separately.
+            DataError: they differ, so the replicates must be simulated separately.
         """
         self._sources, self._n_nodes = sources, n_nodes
         self.first = first = sources[0]
         self.feature_names, self.families = first.feature_names, first.families
         self.targets, self.protocols = first.targets, first.protocols
         for other in sources:
+            if other.feature_names != first.feature_names:
+                raise DataError("replicates with different features cannot be simulated together")
             if other.targets != first.targets or not np.array_equal(
                 other.protocols, first.protocols
             ):
