@@ -222,8 +222,14 @@ def _sqlite_engine(
     path: Path, settings: SqliteLedger, *, as_it_is: bool = False, read_from: Path | None = None
 ) -> Engine:
     """Return an engine on a file. With `read_from`, it reads that file instead and cannot write."""
-    options = {"timeout": settings.lock_timeout_seconds, "factory": partial(OnOneHost, path.parent)}
-    connections: dict[str, Any] = {"connect_args": options}
+    options = {
+        "timeout": settings.lock_timeout_seconds,
+        "factory": partial(OnOneHost, path.parent),
+        # A statement that lists runs is used once, and takes up to megabytes when it is compiled.
+        "cached_statements": 0,
+    }
+    # Each connection has its own page cache, so the one that was used last is used next.
+    connections: dict[str, Any] = {"connect_args": options, "pool_use_lifo": True}
     if read_from is not None:
         connections = {"creator": lambda: connect_read_only(read_from), "poolclass": NullPool}
     engine = create_engine(

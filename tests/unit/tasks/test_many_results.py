@@ -4,12 +4,14 @@ import gc
 import io
 import json
 import pickle  # noqa: TID251 - of our own values
+import sqlite3
 import tracemalloc
 from collections import Counter
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import pytest
 from rich.console import Console
+from sqlalchemy import event
 
 from quorumlab.flows.cli.commands.status import runs as status
 from quorumlab.sim_core import hashing
@@ -133,6 +135,31 @@ def test_each_further_run_takes_little_memory_and_the_same_work(tmp_path, monkey
     assert per_run.pop("validate") < 2_200
     assert max(per_run.values()) < 1_400, per_run
     assert 0 < instructions[MANY] / MANY < 1.2 * instructions[FEW] / FEW
+
+
+def test_connections_keep_no_compiled_statements(tmp_path):
+    """Their memory is SQLite's, which tracemalloc does not see: 2 kB for each run that they list."""
+    with closing(sqlite3.connect(":memory:")) as connection:
+        statement = type(connection("SELECT 1"))
+
+    def n_statements():
+        gc.collect()
+        return sum(type(each) is statement for each in gc.get_objects())
+
+    n_before = n_statements()
+    with simulated(tmp_path, FEW) as session:
+        read_results(session, validate(session))
+        assert n_statements() <= n_before
+
+
+def test_one_connection_fills_its_page_cache_after_the_runs(tmp_path):
+    used = set()
+    with simulated(tmp_path, 2) as session:
+        with session.ledger.reading(), session.ledger.reading():
+            pass  # the pool now has several connections
+        event.listen(session.ledger.engine, "checkout", lambda connection, *_: used.add(connection))
+        read_results(session, validate(session))
+    assert len(used) == 1
 
 
 def test_publisher_gets_the_job_with_each_record_once(tmp_path):
