@@ -30,7 +30,7 @@ from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import are_numbered, settings_of, with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.figures.charts.browser import vega_script
-from quorumlab.sim_core.inference.factors import point_results
+from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.significance.power import POWER
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
@@ -129,7 +129,7 @@ def report_page(subject: ReportData, pictures: Sequence[Picture]) -> str:
         else None
     )
     first_runs = list({record.label: record for record in subject.records}.values())
-    points = point_results(subject.labels, first_runs)
+    points = points_of(subject.labels, first_runs)
     has_settings = report is not None or not are_numbered(points)
     style = _read_asset("report.css")
     is_sweep = findings.comparison is not None and findings.comparison.is_sweep

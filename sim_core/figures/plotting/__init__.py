@@ -9,9 +9,11 @@ caption.
 
 1. `style` chooses Matplotlib's settings, and `panels` makes the axes, one for each facet and outcome.
 2. `scales` gives each axis its scale, ticks and title, and each value of a factor its place.
+   `tick_numbers` keeps the ticks quick to draw.
 3. `looks` gives each curve a colour, dashes and a marker, which also differ in grey. `marks` draws the
    rows of a panel, and `maps` those of a heat map.
-4. `named_steps` and `keys` put the titles of steps and the legend where they hide no mark.
+4. `named_steps` and `keys` put the titles of steps and the legend where they hide no mark. They
+   measure the panels after `layout` has placed them.
 
 `files` turns any Matplotlib figure into SVG, PNG and PDF, and `read_marks` reads the numbers that a
 user's function has drawn.

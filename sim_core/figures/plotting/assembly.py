@@ -27,6 +27,7 @@ from quorumlab.sim_core.figures.plotting.named_steps import mark_named_steps, mo
 from quorumlab.sim_core.figures.plotting.panels import MAPS, MARGIN, Slot
 from quorumlab.sim_core.figures.plotting.read_marks import note_description
 from quorumlab.sim_core.figures.plotting.style import paper_style
+from quorumlab.sim_core.figures.plotting.tick_numbers import use_plain_digits
 from quorumlab.sim_core.figures.tables.axes import Axis, factor_axis
 from quorumlab.sim_core.figures.tables.finite import finite
 from quorumlab.sim_core.figures.tables.table import FigureTable
@@ -70,6 +71,9 @@ def figure_of(
         n_rows, n_columns = panels.shape_of(slots)
         grid = figure.add_gridspec(n_rows, n_columns)
         all_axes = [figure.add_subplot(grid[slot.row, slot.column]) for slot in slots]
+        for axes in all_axes:
+            use_plain_digits(axes.xaxis)
+            use_plain_digits(axes.yaxis)
         width, height = figure.get_size_inches()
         n_margins = n_columns if len(tables) == len(slots) else 1
         size = (width - MARGIN * n_margins) / n_columns, (height - MARGIN) / n_rows
@@ -245,5 +249,6 @@ def _add_colour_bar(
     bar = figure.colorbar(shades, ax=list(all_axes), **options)
     bar.set_label(lettered(axis.full_name, characters_in(inches - 0.3, "axes.labelsize")))
     bar.outline.set_linewidth(mpl.rcParams["axes.linewidth"])
+    use_plain_digits(bar.ax.yaxis)
     scales.set_ticks(bar.ax.yaxis, axis)
     _keep_fonts(bar.ax)

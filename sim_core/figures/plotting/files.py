@@ -22,6 +22,7 @@ from matplotlib.text import Text
 from matplotlib.transforms import ScaledTranslation
 
 from quorumlab.sim_core.figures.plotting.fonts import TYPE_3, cff_fonts, font_settings
+from quorumlab.sim_core.figures.plotting.layout import frozen_layout
 from quorumlab.sim_core.figures.plotting.named_steps import LABEL
 from quorumlab.sim_core.text.escaping import printable
 
@@ -40,13 +41,15 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
     """
     for axes in figure.axes:
         _lift_headings(axes, figure)
-    has_layout = isinstance(figure.get_layout_engine(), ConstrainedLayoutEngine)
-    options: dict[str, Any] = {} if has_layout else {"bbox_inches": "tight", "pad_inches": 0.03}
-    if has_layout:  # once for all formats, which is faster, and gives all the same picture
-        figure.draw_without_rendering()
-        figure.set_layout_engine("none")
-    elif _has_unspaced_panels(figure):
+    if isinstance(figure.get_layout_engine(), ConstrainedLayoutEngine):
+        with frozen_layout(figure):  # which is faster, and gives all formats the same picture
+            return _saved(figure, title, suffixes)
+    if _has_unspaced_panels(figure):
         figure.tight_layout(pad=0.5)
+    return _saved(figure, title, suffixes, bbox_inches="tight", pad_inches=0.03)
+
+
+def _saved(figure: Figure, title: str, suffixes: Sequence[str], **options: Any) -> dict[str, bytes]:
     contents = {}
     for suffix in suffixes:
         file = io.BytesIO()

@@ -22,6 +22,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.transforms import Bbox, ScaledTranslation, Transform
 
+from quorumlab.sim_core.figures.plotting.layout import lay_out
 from quorumlab.sim_core.figures.plotting.lettering import characters_in, lettered
 from quorumlab.sim_core.figures.plotting.looks import FILLED, NEUTRAL, Look, Looks
 from quorumlab.sim_core.figures.plotting.marks import box_of, fill_of
@@ -54,10 +55,10 @@ def add_legend(
     room = characters_in(inches, "legend.fontsize")
     if looks.table.kind not in FULL and len(entries) <= MOST_INSIDE:
         labels = [lettered(look.label, room - HANDLE) for look in entries]
+        lay_out(figure)
         for axes in panels[:MOST_PANELS_TRIED]:
             legend = axes.legend(handles, labels, **_titled(title, room))
             legend.set_in_layout(False)
-            figure.draw_without_rendering()
             box = legend.get_window_extent().padded(2)
             labelled = [text.get_window_extent() for text in axes.texts]
             if is_free(axes, box) and not box.count_overlaps(labelled):

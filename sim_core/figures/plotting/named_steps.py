@@ -15,6 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.text import Annotation
 
 from quorumlab.sim_core.figures.plotting.keys import is_free
+from quorumlab.sim_core.figures.plotting.layout import lay_out
 from quorumlab.sim_core.figures.plotting.lettering import characters_in, lettered
 from quorumlab.sim_core.figures.tables.table import FigureTable
 
@@ -51,7 +52,7 @@ def move_off_marks(figure: Figure, panels: Sequence[Axes]) -> None:
     """Move each title to a free place, if it has one. The panels must have their final limits."""
     titles = [(axes, text) for axes in panels for text in axes.texts if text.get_label() == LABEL]
     if titles:
-        figure.draw_without_rendering()
+        lay_out(figure)
     for axes, title in titles:
         others = [text.get_window_extent() for text in axes.texts if text is not title]
         for place in PLACES:
