@@ -34,7 +34,6 @@ from quorumlab.sim_core.answers.statements import (
     text_of,
 )
 from quorumlab.sim_core.answers.sweeps import sentences
-from quorumlab.sim_core.answers.sweeps.best import on_best_curve
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.ranking import Ranking
@@ -86,7 +85,11 @@ def answer_of_sweep(
         step = when(response.column) if is_mixed else ""
         is_brief = length > ROOM_FOR_DETAILS
         views = report.views_of(response)
-        of_curves = on_best_curve(sweep, response, ranking, names) if ranking else []
+        of_curves: list[Statement] = []
+        if ranking and response.column.drawing:
+            from quorumlab.sim_core.answers.sweeps.best import on_best_curve
+
+            of_curves = on_best_curve(sweep, response, ranking, names)
         for view in views[:MAX_VIEWS]:
             statements.append(of_view(view, step, names, is_brief=is_brief))
             length += len(of_view(view, step, PLAIN, is_brief=is_brief).text)

@@ -22,7 +22,6 @@ from quorumlab.sim_core.inference.factors import PointResult, points_of
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.sweeps.analysis import sweep_of
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep, View
-from quorumlab.sim_core.inference.sweeps.jackknife import estimated
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, settings_by_label
@@ -125,6 +124,8 @@ class _Viewer:
         return replace(column, points=points, drawing=drawing)
 
     def _estimates(self, column: Column, drawing: Drawing, layout: Layout) -> Column | None:
+        from quorumlab.sim_core.inference.sweeps.jackknife import estimated  # few studies need it
+
         # A figure of a series does not show the spread or the ratio of its peaks.
         if drawing.estimator == "median" or drawing.y != column.metric:
             return None

@@ -57,7 +57,6 @@ from quorumlab.sim_core.inference.sweeps.estimates import (
 )
 from quorumlab.sim_core.inference.sweeps.layout import FEWEST_SCATTERED, Layout
 from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes
-from quorumlab.sim_core.inference.sweeps.seed_effects import without_seed_effects
 from quorumlab.sim_core.inference.sweeps.shapes import Shape, shape_of
 from quorumlab.sim_core.results.events import ROUNDING, Values, is_constant, scale_of
 
@@ -89,6 +88,8 @@ def bins_of(factor: Factor, codes: Codes) -> Codes:
 
 def scattered_effects(layout: Layout, column: Column) -> tuple[list[FactorEffect], float | None]:
     """Return the effects, before the correction for multiple tests, and the cross-validated R²."""
+    from quorumlab.sim_core.inference.sweeps.seed_effects import without_seed_effects
+
     effects, fit = _effects(layout, column)
     if any(effect.is_shown for effect in effects) and (fair := without_seed_effects(column)):
         others = {effect.factors: effect for effect in _effects(layout, fair)[0]}
