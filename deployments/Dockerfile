@@ -1,5 +1,5 @@
 # One image for Prefect's server and worker, MLflow, the dashboard, Ray. From the checkout:
-#   docker build --file deployments/Dockerfile --tag quorumlab:0.8.0 .
+#   docker build --file deployments/Dockerfile --tag quorumlab:0.9.0 .
 # For reproducible builds, pin the base image: --build-arg PYTHON=python@sha256:...
 ARG PYTHON=python:3.14-slim-bookworm
 

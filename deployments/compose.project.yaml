@@ -1,6 +1,6 @@
 # Adds your project to compose.yaml: its models, studies, forms and schedules. How-to: deployments/README.md
 x-project: &project
-  image: ${PROJECT_IMAGE:-quorumlab}:${QUORUMLAB_TAG:-0.8.0}
+  image: ${PROJECT_IMAGE:-quorumlab}:${QUORUMLAB_TAG:-0.9.0}
   working_dir: /project
   volumes: ["${PROJECT_FOLDER:?is not set, see compose.env.example}:/project:ro"]
 

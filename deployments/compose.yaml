@@ -14,7 +14,7 @@ x-hardened: &hardened
 
 x-ours: &ours
   <<: *hardened
-  image: quorumlab:${QUORUMLAB_TAG:-0.8.0}
+  image: quorumlab:${QUORUMLAB_TAG:-0.9.0}
   user: "10001:10001"
   tmpfs: [/tmp]
   init: true

@@ -1,7 +1,7 @@
 # quorumlab's image with your project and its requirements.txt, if it has one. From the checkout:
-#   docker build --file "$PWD/deployments/project.Dockerfile" --tag fishery:0.8.0 PATH/TO/PROJECT
+#   docker build --file "$PWD/deployments/project.Dockerfile" --tag fishery:0.9.0 PATH/TO/PROJECT
 # With a relative --file, Podman misses project.Dockerfile.dockerignore and copies hidden files.
-ARG QUORUMLAB=quorumlab:0.8.0
+ARG QUORUMLAB=quorumlab:0.9.0
 FROM ${QUORUMLAB}
 USER root
 COPY --chown=10001:10001 . /project

@@ -12,7 +12,7 @@ auth:
   ssh_private_key: ~/.ssh/id_ed25519
 idle_timeout_minutes: 5
 docker:
-  image: registry.example.org/quorumlab:0.8.0
+  image: registry.example.org/quorumlab:0.9.0
   container_name: quorumlab-ray
   pull_before_run: true
   run_options: # no --read-only: `ray up` copies its files into the container

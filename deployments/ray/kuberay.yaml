@@ -34,7 +34,7 @@ spec:
           seccompProfile: {type: RuntimeDefault}
         containers:
           - name: ray-head
-            image: &image registry.example.org/quorumlab:0.8.0
+            image: &image registry.example.org/quorumlab:0.9.0
             ports: [{name: gcs, containerPort: 6379}, {name: dashboard, containerPort: 8265}]
             resources:
               requests: {cpu: 500m, memory: 2Gi}

@@ -18,7 +18,7 @@ labels:
     includeTemplates: true
 images:
   - name: quorumlab
-    newTag: 0.8.0
+    newTag: 0.9.0
 # The generated names include a content hash, so a change restarts the pods.
 configMapGenerator:
   - name: prefect

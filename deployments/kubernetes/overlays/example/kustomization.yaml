@@ -8,7 +8,7 @@ resources: [../../base]
 images:
   - name: quorumlab
     newName: registry.example.org/quorumlab
-    newTag: 0.8.0
+    newTag: 0.9.0
 configMapGenerator:
   - name: prefect
     behavior: merge
