@@ -27,7 +27,7 @@ from quorumlab.sim_core.results.outcomes.formulas import uses_length
 from quorumlab.sim_core.results.outcomes.named import expect_outcomes
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.stored_runs import run_records
-from quorumlab.sim_core.results.tables.dictionaries import may_need_large_runs
+from quorumlab.sim_core.results.tables.dictionaries import may_need_larger_runs
 from quorumlab.sim_core.results.tables.within_checks import expect_compared_rows, expect_rows
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
@@ -66,7 +66,7 @@ def expect_no_misspelt_metric(session: Session) -> None:
             name
             for name in metrics
             if "(" in name or uses_length(name) or similar_names(name, known, likeness=0.8)
-            if not may_need_large_runs(name, known)
+            if not may_need_larger_runs(name, records)
         ]
         expect_named(session.ledger, records, suspicious, key)
     if session.config.named_thresholds:

@@ -81,11 +81,7 @@ class RunData:
         tables = RunTables(self.folder.parents[1], self._results.records, name)
         n_without_table = sum(points is None or run.label in points for run in tables.lacking)
         if n_without_table:
-            warn(
-                f"{n_without_table:,} finished runs have no table {name}. If they are from before quorumlab 0.4.0, "
-                "run them again with fresh=true",
-                stacklevel=2,
-            )
+            warn(f"{n_without_table:,} finished runs have no table {name}", stacklevel=2)
         step_list = (
             None if steps is None else list(steps if isinstance(steps, Iterable) else [steps])
         )

@@ -160,6 +160,8 @@ class Report:
         """The run's tables by name, see `kept_tables`."""
         self.empty_tables: list[str] = []
         """Those without columns, such as an empty list that has records in other runs."""
+        self.empty: set[str] = set()
+        """The series and dictionaries without an item, as of the present step. Their sum is 0."""
         self.units: dict[str, str] = {}
         """The unit of each metric that was read from text, or "" if it had none."""
         self.categories: dict[str, str] = {}
@@ -184,6 +186,7 @@ class Report:
         """Forget the categories, data and counts of the previous step."""
         self.categories = {}
         self.data = {}
+        self.empty = set()
         if self.counts is not None:
             self.counts.present = {}
 
@@ -226,8 +229,12 @@ class Report:
             elif isinstance(found, Summary):
                 if self.counts is not None:
                     self.counts.note(name, found.counts)
+            elif isinstance(found, dict):  # it has no entries
+                self.empty.add(name)
             elif isinstance(found, list) and has_series:
-                if found and isinstance(found[-1], Quantity):
+                if not found:
+                    self.empty.add(name)
+                elif isinstance(found[-1], Quantity):
                     self.units[name] = found[-1].unit
                 self.series[name] = list(map(float, found)) or [math.nan]
                 metrics[name] = self.series[name][-1]
@@ -303,8 +310,8 @@ class Report:
             extras["states"] = states
         if counters := self.counters.found():
             extras["counters"] = counters
-        if self.empty_tables:
-            extras["empty_tables"] = self.empty_tables
+        if empty := sorted({*self.empty_tables, *self.empty}):
+            extras["empty_tables"] = empty
         units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
         return {"done": True, "metrics": metrics, "units": units, **extras}
 
@@ -327,7 +334,7 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
     """Yield each part's path with a number, a list of numbers, or `_Other` if it is neither.
 
     Before that, a category also yields its name, and a `Summary` yields itself. A counter yields
-    `_Counted` after its parts.
+    `_Counted` after its parts, and a dictionary without entries yields `{}`.
     """
     number = _reported_number(value)
     category = name_of(value) if number is None or isinstance(value, Enum) else None
@@ -357,6 +364,8 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
     if fields is None or (path and len(fields) > MAX_NESTED):
         yield path, _Other(value)
         return
+    if path and not fields and isinstance(value, dict) and type(value) is not Summary:
+        yield path, {}
     leaves = _leaves_of_fields(fields, path)
     if all(map(_has_type_of_counter, items or [value])):
         has_only_counts = all(map(is_counter, items or [value]))

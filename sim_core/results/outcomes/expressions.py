@@ -36,7 +36,7 @@ from quorumlab.sim_core.results.series.stored_series import (
     stored_series,
 )
 from quorumlab.sim_core.runs.files.small_files import many_reads
-from quorumlab.sim_core.runs.records.stored import descriptions
+from quorumlab.sim_core.runs.records.stored import descriptions, is_empty_in
 from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
     FORMS,
@@ -186,6 +186,10 @@ def _evaluate(
             results[text] = None
             continue
         values = series.get(expression.series, np.empty(0))
+        is_sum_of_nothing = expression.function == "sum" and np.isnan(values).all()
+        if is_sum_of_nothing and is_empty_in(record.details, expression.series):
+            results[text] = 0.0
+            continue
         if expression.clock is not None:
             results[text] = expression.over_time(values, series.get(expression.clock, np.empty(0)))
             if results[text] is None:

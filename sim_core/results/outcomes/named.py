@@ -52,7 +52,7 @@ from quorumlab.sim_core.results.records.record import (
     with_metrics,
 )
 from quorumlab.sim_core.results.records.state_counts import unseen_counts, with_all_states
-from quorumlab.sim_core.results.tables.dictionaries import may_need_large_runs
+from quorumlab.sim_core.results.tables.dictionaries import may_need_larger_runs
 from quorumlab.sim_core.runs.points.derived import ABSENT
 from quorumlab.sim_core.settings.metrics.arithmetic import Formula, Undefined, parse_formula
 from quorumlab.sim_core.settings.metrics.expressions import (
@@ -263,7 +263,7 @@ def expect_outcomes(
             if any(setting is not ABSENT for setting in settings):
                 raise ConfigurationError(f"the setting {operand} is not a number", key=key)
             is_doubtful = "(" in operand or similar_names(operand, known - {name}, likeness=0.8)
-            if not is_complete and (not is_doubtful or may_need_large_runs(operand, known)):
+            if not is_complete and (not is_doubtful or may_need_larger_runs(operand, ended)):
                 continue
             if operand != name:
                 _expect_operand(ledger, ended, operand, definition, key)

@@ -9,7 +9,7 @@ has. In the other runs, `RunTables` makes the rows from the metrics that are not
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -18,7 +18,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.records.state_counts import COUNTERS
-from quorumlab.sim_core.runs.records.stored import SMALL, descriptions
+from quorumlab.sim_core.runs.records.stored import EMPTY, SMALL, descriptions
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -34,14 +34,16 @@ def with_large_dictionaries(workspace: Path, records: list[RunRecord]) -> list[R
     return records
 
 
-def may_need_large_runs(name: str, known: Collection[str]) -> bool:
-    """Return whether a name asks for the table of a dictionary that has been small in all runs so far.
-
-    >>> may_need_large_runs("sum(cases.value)", ["cases.flu"]), may_need_large_runs("sum(cases.value)", ["deaths"])
-    (True, False)
-    """
+def may_need_larger_runs(name: str, records: Sequence[RunRecord]) -> bool:
+    """Return whether a name asks for a table that has been empty, or a small dictionary, in all runs so far."""
+    empty = {table for run in records for table in run.details.get(EMPTY, ())}
+    empty -= {table for run in records for table in descriptions(run.details)}
+    if "result" in empty or empty.intersection(re.findall(r"([\w.]+)\.\w", name)):
+        return True
     tables = re.findall(r"([\w.]+)\.(?:key|value)\b", name)
-    return any(metric.startswith(f"{table}.") for table in tables for metric in known)
+    return any(
+        metric.startswith(f"{table}.") for table in tables for metric in metric_names(records)
+    )
 
 
 def _small_forms(records: Sequence[RunRecord]) -> Iterator[tuple[str, set[str]]]:

@@ -72,7 +72,7 @@ class RunTables:
         self.parts = list[Part]()
         self.lacking = list[RunRecord]()
         self.empty: list[RunRecord] = []
-        """Runs that returned an empty list instead of the table."""
+        """Runs that returned an empty list or dictionary instead of the table."""
         files = RunFiles(workspace)
         for run in (record for record in whole_runs(records) if record.state == State.FINISHED):
             run_tables = descriptions(run.details)
@@ -92,7 +92,7 @@ class RunTables:
                 self.empty.append(run)
             else:
                 self.lacking.append(run)
-        if self.empty and not self.parts:
+        if self.empty and not (self.parts or self.lacking):
             raise UserError(f"the table {shown(name)} is empty in all runs", subjects=(name,))
         if not self.parts and any(name in arrays_of(run.details) for run in self.lacking):
             raise UserError(

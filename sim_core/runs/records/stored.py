@@ -15,7 +15,7 @@ TABLES = "tables"
 ARRAYS = "arrays"
 """The key of the arrays in a run's details, and their folder among its files."""
 EMPTY = "empty_tables"
-"""The key under which the details name the tables without columns. These have no file."""
+"""The key under which the details name the empty lists, arrays and dictionaries. These have no file."""
 SMALL = "small_dictionaries"
 """The key under which a run that has been read names, for a table that it lacks, the metrics in its place."""
 LAST_COLLECTED = "last_collected"
@@ -62,6 +62,16 @@ def descriptions(details: Mapping[str, Any]) -> dict[str, Description]:
         for name, fields in (tables.items() if isinstance(tables, dict) else ())
         if isinstance(fields, dict) and fields.keys() == set(Description._fields)
     }
+
+
+def is_empty_in(details: Mapping[str, Any], series: str) -> bool:
+    """Return whether a run has reported a series, or the table that would have it, without any item.
+
+    >>> [is_empty_in({EMPTY: ["claims"]}, name) for name in ("claims", "claims.cost", "cost")]
+    [True, True, False]
+    """
+    empty = details.get(EMPTY, ())
+    return any(name == "result" or f"{series}.".startswith(f"{name}.") for name in empty)
 
 
 def table_file(name: str, names: Iterable[str]) -> str:

@@ -1,0 +1,69 @@
+"""A run without events counts as 0 in a sum. Left out, it would raise the mean of its point."""
+
+import math
+
+import pytest
+
+import quorumlab
+from tests.support.commands.projects import ran, shared_project
+
+MODELS = """
+from collections import Counter
+
+import numpy as np
+import pandas as pd
+
+def insure(seed=0):
+    costs = [2.0] * seed
+    return {
+        "listed": costs,
+        "array": np.array(costs),
+        "series": pd.Series(costs),
+        "records": [{"cost": cost} for cost in costs],
+        "frame": pd.DataFrame({"cost": costs}),
+        "by_day": dict(enumerate(costs)),
+        "counts": Counter(dict.fromkeys(range(seed), 2)),
+        "unknown": costs or None,
+        "diverged": costs or [np.nan, np.nan],
+    }
+
+def records(seed=0):
+    return [{"cost": 2.0}] * seed
+"""
+SCRIPT = "SEED = 1\ncosts = [2.0] * SEED\n"
+SUMS = ("listed", "array", "series", "records.cost", "frame.cost", "by_day.value", "counts.value")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def project(tmp_path_factory):
+    with shared_project(tmp_path_factory, {"m.py": MODELS, "script.py": SCRIPT}):
+        yield
+
+
+def runs_of(name, sizes, *arguments):
+    seeds = (f"experiment.seeds={sizes}", f"experiment.replicates={len(sizes)}", "check_seed=false")
+    ran(*arguments, *seeds, name=name)
+    return quorumlab.load(name).to_frame()
+
+
+@pytest.mark.parametrize("sizes", [[0, 250], [0, 3, 250]])
+def test_sum_of_no_items_is_zero(sizes):
+    name = f"insure-{len(sizes)}"
+    outcomes = [f"outcomes.total{n}=sum({each})" for n, each in enumerate(SUMS)]
+    runs = runs_of(name, sizes, "--model", "m.py:insure", *outcomes)
+    for n, each in enumerate(SUMS):
+        assert runs[f"total{n}"].tolist() == [2 * size for size in sizes], each
+    others = ["sum(listed>1)", "mean(listed)", "sum(unknown)", "sum(diverged)"]
+    first = quorumlab.load(name, metrics=others).to_frame().iloc[0]
+    assert first[others].tolist() == pytest.approx([0, math.nan, math.nan, math.nan], nan_ok=True)
+
+
+@pytest.mark.parametrize(
+    ("name", "arguments"),
+    [
+        ("records", ("m.py:records", "outcomes.total=sum(cost)")),
+        ("script", ("script.py", "collect.attributes=[costs]", "outcomes.total=sum(costs)")),
+    ],
+)
+def test_empty_list_may_be_the_only_result(name, arguments):
+    assert runs_of(name, [0, 3], "--model", *arguments)["total"].tolist() == [0, 6]
