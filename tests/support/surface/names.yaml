@@ -39,13 +39,13 @@ commands:
   quorumlab up: [--prefect-port, --mlflow-port, --dashboard-port, --workspace, --ray-port]
   quorumlab verify: [argument 1, --workspace, --docs]
 deployments:
-  clean: []
+  clean: [dry_run]
   compare: [experiments, baseline, against]
   experiment: [config, points, execute]
   hourly-canary: []
   nightly-benchmark: [repeat, threshold, baseline]
   quickstart: [replicates, profile]
-  reconcile: []
+  reconcile: [dry_run]
   study: [study, fail_on_worse, accept]
   sweep: [name, study, profile, model, parameters, detectors, adversaries, nodes, steps, replicates, seed, executor, seeds]
 files:
@@ -53,10 +53,10 @@ files:
     'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].mean', 'comparisons[].metric',
     'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
-    'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', correction,
-    effects, 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
-    'effects[].shape', 'effects[].share', experiments, family, means, outcomes, percentiles, power, rankings, smallest_effect,
-    smallest_effect.relative, tradeoff, uncertainty, warnings]
+    'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', correction, effects, 'effects[].caution',
+    'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm', 'effects[].shape', 'effects[].share', experiments,
+    family, means, outcomes, percentiles, power, rankings, smallest_effect, smallest_effect.relative, tradeoff, uncertainty,
+    warnings]
   export/config.yaml: []
   export/experiment.json: [config, created_at, environment, environment.cpus, environment.model_version, environment.packages,
     environment.processor, environment.python, key, metrics, metrics.auroc, metrics.auroc.axis, metrics.auroc.better, metrics.auroc.is_main,
@@ -77,11 +77,12 @@ files:
     metrics.precision.better, metrics.precision.is_main, metrics.precision.phrase, metrics.precision.title, metrics.recall,
     metrics.recall.axis, metrics.recall.better, metrics.recall.is_main, metrics.recall.phrase, metrics.recall.title, metrics.rejections,
     metrics.run_length_steps, metrics.true_confirmations, metrics.true_confirmations.axis, metrics.true_confirmations.is_main,
-    metrics.true_confirmations.phrase, metrics.true_confirmations.title, name, points, 'points[].label', 'points[].settings',
-    'points[].values', 'points[].values.adversary', 'points[].values.adversary.share', revision, state, updated_at, validation,
-    validation.expectations, validation.failed, validation.rules, 'validation.rules[].description', 'validation.rules[].name',
-    'validation.rules[].reason', 'validation.rules[].rows', 'validation.rules[].severity', 'validation.rules[].status', 'validation.rules[].table',
-    validation.success, validation.warnings]
+    metrics.true_confirmations.phrase, metrics.true_confirmations.title, name, points, 'points[].coordinates', 'points[].coordinates.choices',
+    'points[].coordinates.swept', 'points[].coordinates.swept.adversary', 'points[].label', 'points[].settings', 'points[].values',
+    'points[].values.adversary', 'points[].values.adversary.share', revision, state, updated_at, validation, validation.expectations,
+    validation.failed, validation.rules, 'validation.rules[].description', 'validation.rules[].name', 'validation.rules[].reason',
+    'validation.rules[].rows', 'validation.rules[].severity', 'validation.rules[].status', 'validation.rules[].table', validation.success,
+    validation.warnings]
   export/ledger/alert.parquet: [bytes_transferred, destination_ip, flow, matched, node, protocol, run_id, score, source_ip,
     step, timestamp]
   export/ledger/block.parquet: [digests, hash, previous, run_id, step]
@@ -132,10 +133,10 @@ files:
     'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].mean', 'comparisons[].metric',
     'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
-    'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', correction,
-    effects, 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
-    'effects[].shape', 'effects[].share', experiments, family, means, outcomes, percentiles, power, rankings, smallest_effect,
-    smallest_effect.relative, tradeoff, uncertainty, warnings]
+    'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', correction, effects, 'effects[].caution',
+    'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm', 'effects[].shape', 'effects[].share', experiments,
+    family, means, outcomes, percentiles, power, rankings, smallest_effect, smallest_effect.relative, tradeoff, uncertainty,
+    warnings]
   results/config.yaml: []
   results/paper/methods.md: []
   results/paper/methods.tex: []
@@ -144,6 +145,7 @@ files:
   results/report.html: []
   results/resources.jsonl: [seconds, time]
   results/resources.parquet: [seconds, time]
+  results/results.csv: []
   results/runs.parquet: [adversary, adversary.share, auroc, benign_blocked, benign_blocked_share, bytes_sent, cpu_seconds,
     decision_steps, detected_share, detection_delay_steps, error, expirations, f1, false_confirmations, first_flag_delay_steps,
     immunity_delay_steps, immunity_share, infected_share, label, ledger_head, ledger_rows, mcc, messages_lost, messages_sent,
@@ -178,8 +180,8 @@ files:
     'rules[].severity', 'rules[].status', 'rules[].table', success, warnings]
 names:
   quorumlab.Direction: [HIGHER]
-  quorumlab.ExecutionOptions: ['__init__(1:detail)', '__init__(2:partitions)', '__init__(4:checkpoint_every)',
-    '__init__(5:memory_mb)', checkpoint_every, detail, memory_mb, partitions]
+  quorumlab.ExecutionOptions: ['__init__(1:detail)', '__init__(2:partitions)', '__init__(4:checkpoint_every)', '__init__(5:memory_mb)',
+    checkpoint_every, detail, memory_mb, partitions]
   quorumlab.Frozen: []
   quorumlab.Metric: [axis, better, is_main, phrase, title, unit]
   quorumlab.Model: [check, 'check(1:settings)', experiment, identity, 'identity(1:settings)', metrics, name, notes_on, 'notes_on(1:settings)',
@@ -195,21 +197,21 @@ names:
     problem]
   quorumlab.Replicate: ['__init__(1:seed)', '__init__(2:number)', '__init__(3:state)', number, seed, state]
   quorumlab.Results: ['__init__(1:name)', '__init__(2:state)', '__init__(3:folder)', '__init__(4:config)', '__init__(5:runs)',
-    '__init__(6:points)', agents, answer, bands, 'bands(1:series)', 'bands(2:baseline)', best, 'best(1:metric)',
-    best(alpha), compare, 'compare(1:baseline)', compare(against), compare(alpha), compare(group), compare(metrics), compare(smallest_effect),
-    config, effects, estimates, figure, 'figure(1:name)', figure(ax), figure(color), figure(errorbar), figure(estimator),
-    figure(facet), figure(kind), figure(log), figure(relative_to), figure(titles), figure(where), figure(x), figure(y), files,
-    'files(1:run_id)', folder, means, name, percentiles, percentiles(levels), percentiles(metrics), plot, 'plot(1:name)',
-    plot(color), plot(errorbar), plot(estimator), plot(facet), plot(kind), plot(log), plot(metric), plot(relative_to), plot(titles),
-    plot(where), plot(x), plot(y), points, posterior, predictions, report, 'report(1:baseline)', report(alpha), report(metrics),
-    report(percentiles), report(smallest_effect), runs, sensitivity, state, steps, table, 'table(1:name)', table(columns),
-    table(points), table(steps), to_frame, top_sources, 'top_sources(1:run_id)', top_sources(first_step), top_sources(last_step),
-    trials, warnings]
+    '__init__(6:points)', agents, answer, arrays, 'arrays(1:name)', arrays(points), bands, 'bands(1:series)', 'bands(2:baseline)',
+    best, 'best(1:metric)', best(alpha), compare, 'compare(1:baseline)', compare(against), compare(alpha), compare(group),
+    compare(metrics), compare(smallest_effect), config, effects, estimates, figure, 'figure(1:name)', figure(ax), figure(color),
+    figure(errorbar), figure(estimator), figure(facet), figure(kind), figure(log), figure(relative_to), figure(titles), figure(where),
+    figure(x), figure(y), files, 'files(1:run_id)', folder, means, name, percentiles, percentiles(levels), percentiles(metrics),
+    plot, 'plot(1:name)', plot(color), plot(errorbar), plot(estimator), plot(facet), plot(kind), plot(log), plot(metric),
+    plot(relative_to), plot(titles), plot(where), plot(x), plot(y), points, posterior, predictions, report, 'report(1:baseline)',
+    report(alpha), report(metrics), report(percentiles), report(smallest_effect), runs, sensitivity, state, steps, table,
+    'table(1:name)', table(columns), table(points), table(steps), thresholds, to_frame, top_sources, 'top_sources(1:run_id)',
+    top_sources(first_step), top_sources(last_step), trials, warnings]
   quorumlab.RunFailed: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), advice, code, message, problem]
   quorumlab.ServiceUnavailable: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), advice, code, message,
     problem]
   quorumlab.Share: []
-  quorumlab.Simulation: [advance]
+  quorumlab.Simulation: []
   quorumlab.StepModel: [check, 'check(1:settings)', experiment, first_state, 'first_state(1:settings)', 'first_state(2:rng)',
     identity, 'identity(1:settings)', memory_mb, 'memory_mb(1:settings)', metrics, name, notes_on, 'notes_on(1:settings)',
     of, reads_horizon, series, settings, size, 'size(1:settings)', start, 'start(1:settings)', 'start(2:replicates)', 'start(3:options)',
@@ -239,23 +241,20 @@ names:
     '__init__(15:rng)', '__init__(1:nodes)', '__init__(2:liars)', '__init__(4:adversary)', '__init__(5:committee)', '__init__(6:dissemination)',
     '__init__(7:activation)', '__init__(8:walk_rate)', '__init__(9:flows_per_node)', step]
   quorumlab.mesa.NetworkModel: ['__init__(1:config)', __init__(seed), agents, collect, means, 'means(1:values)', 'means(2:mask)',
-    record, 'record(1:kind)', 'record(2:number)', record(columns), step, uniforms, 'uniforms(1:purpose)']
+    record, 'record(1:kind)', 'record(2:number)', record(columns), step]
   quorumlab.mesa.NodeAgent: ['__init__(1:model)', '__init__(2:node)', alarms, blacklist, inbox, is_honest, neighbour_alerts,
     neighbours, position, reputation, threshold]
   quorumlab.mesa.Proposal: ['__init__(10:outcome)', '__init__(1:proposer)', '__init__(2:step)', '__init__(3:centroid)', '__init__(4:scale)',
     '__init__(5:confidence)', '__init__(6:is_true)', '__init__(7:number)', '__init__(8:voters)', '__init__(9:votes)', centroid,
     confidence, is_true, matches, 'matches(1:flows)', number, outcome, proposer, scale, step, voters, votes]
   quorumlab.network.ADVERSARIES: [colluder, flipper, none, poisoner, random_voter, silent, sleeper, sybil]
-  quorumlab.network.Adversary: ['__init__(1:config)', ballots, 'ballots(1:opinion)', ballots(by_malicious), ballots(own),
-    ballots(uniforms), supporting_flows, 'supporting_flows(1:support)', 'supporting_flows(2:score)', 'supporting_flows(3:flagged)',
-    'supporting_flows(4:config)']
-  quorumlab.network.Ballot: [NONE]
+  quorumlab.network.Adversary: ['__init__(1:config)', ballots, 'ballots(1:opinion)', ballots(own), supporting_flows, 'supporting_flows(1:support)',
+    'supporting_flows(2:score)', 'supporting_flows(3:flagged)', 'supporting_flows(4:config)']
+  quorumlab.network.Ballot: []
   quorumlab.network.DETECTORS: [cusum, ecod, ewma, half_space_trees, hbos, isolation_forest, mahalanobis, zscore]
   quorumlab.network.DISSEMINATIONS: [centralised, flood, ledger, none, pull, push, push_pull]
-  quorumlab.network.Detector: ['__init__(1:config)', '__init__(2:streams)', advance, 'advance(1:state)', 'advance(2:x)', 'advance(3:up)',
-    'advance(4:alarmed)', forget, 'forget(1:state)', 'forget(2:rows)', 'forget(3:centroid)', 'forget(4:scale)', 'forget(5:radius)',
-    init, 'init(1:n_nodes)', 'init(2:warmup)', init(first), learn, 'learn(1:state)', 'learn(2:x)', 'learn(3:mask)', score,
-    'score(1:state)', 'score(2:x)', 'score(3:rows)']
+  quorumlab.network.Detector: ['__init__(1:config)', '__init__(2:streams)', init, 'init(1:n_nodes)', 'init(2:warmup)', init(first),
+    learn, 'learn(1:state)', 'learn(2:x)', 'learn(3:mask)', score, 'score(1:state)', 'score(2:x)', 'score(3:rows)']
   quorumlab.network.DetectorBase: [learn, threshold]
   quorumlab.network.FlowRecords: ['__init__(1:timestamp)', '__init__(2:source_ip)', '__init__(3:destination_ip)', '__init__(4:bytes_transferred)',
     '__init__(5:protocol)', bytes_transferred, destination_ip, protocol, source_ip, timestamp]
@@ -273,25 +272,25 @@ names:
   quorumlab.network.Target: ['__init__(1:name)', '__init__(2:family)', '__init__(3:start)', '__init__(4:duration)', duration,
     family, name, start]
   quorumlab.network.Traffic: [describe, 'describe(1:step)', 'describe(2:flows)', 'describe(3:rows)', 'describe(4:columns)',
-    draw, 'draw(1:step)', 'draw(2:first)', 'draw(3:last)', draw(infected), draw(into), families, references, targets, warmup,
-    'warmup(1:first)', 'warmup(2:last)']
-  quorumlab.network.decide: ['1:config', '2:votes', '3:weights', '4:due']
+    draw, 'draw(1:step)', 'draw(2:first)', 'draw(3:last)', draw(infected), draw(into), families, targets, warmup, 'warmup(1:first)',
+    'warmup(2:last)']
+  quorumlab.network.decide: ['1:config', '2:votes', '3:weights']
   quorumlab.network.flows_innermost: ['1:x']
   quorumlab.network.spread_rows: ['1:values', '2:n_nodes']
   quorumlab.optimise: [overrides, metric, factors, trials, constraints, model, parameters, intervention, replicates, steps,
     name, workspace, orchestrator, quiet, raise_on_failure]
-  quorumlab.run: [overrides, points, model, parameters, intervention, outcomes, replicates, steps, name, workspace, orchestrator,
-    quiet, raise_on_failure]
+  quorumlab.run: [overrides, points, model, parameters, intervention, outcomes, within, replicates, steps, name, workspace,
+    orchestrator, quiet, raise_on_failure]
   quorumlab.stages: [compare, plan, publish, read_results, register, simulate, validate, write_results]
 overrides:
   ? ''
-  : [experiment.name=null, experiment.seed=1, experiment.replicates=5, experiment.seeds=null, experiment.keep_old=false, experiment.question=null,
-    experiment.labels=null, experiment.until=null, output.tables=true, output.plots=true, output.bands=null, output.time.unit="step",
-    output.time.per_step=1, output.time.start=null, uncertainty.factors=null, uncertainty.table=null, uncertainty.seeds=1,
-    optimise.factors=null, optimise.metric=null, optimise.trials=50, optimise.constraints=null, optimise.sampler="auto", optimise.seed=null,
-    optimise.batch=8, optimise.start=null, optimise.confirm=null, calibrate.data=null, calibrate.factors=null, calibrate.noise=null,
-    calibrate.runs=2000, calibrate.draws=4000, calibrate.batch=100, calibrate.sheet=null, calibrate.columns=null, calibrate.rows=null,
-    calibrate.series=null, calibrate.time=null, calibrate.date_order=null, calibrate.start=null, calibrate.per_step=null,
+  : [experiment.name=null, experiment.seed=1, experiment.replicates=null, experiment.seeds=null, experiment.keep_old=false,
+    experiment.question=null, experiment.labels=null, experiment.until=null, output.tables=true, output.plots=true, output.bands=null,
+    output.time.unit="step", output.time.per_step=1, output.time.start=null, uncertainty.factors=null, uncertainty.table=null,
+    uncertainty.seeds=1, optimise.factors=null, optimise.metric=null, optimise.trials=50, optimise.constraints=null, optimise.sampler="auto",
+    optimise.seed=null, optimise.batch=8, optimise.start=null, optimise.confirm=null, calibrate.data=null, calibrate.factors=null,
+    calibrate.noise=null, calibrate.runs=2000, calibrate.draws=4000, calibrate.batch=100, calibrate.sheet=null, calibrate.columns=null,
+    calibrate.rows=null, calibrate.series=null, calibrate.time=null, calibrate.date_order=null, calibrate.start=null, calibrate.per_step=null,
     comparison.baseline=null, 'comparison.metrics=[]', 'comparison.cost={}', comparison.alpha=0.05, comparison.smallest_effect=0.05,
     comparison.deterministic=false, 'comparison.percentiles=[]', comparison.tradeoff=null, comparison.timing_seconds=null,
     'comparison.where={}', checkpoint.every=50, retention.every_hours=null, retention.max_workspace_mb=null, retention.keep_days=30,
@@ -374,10 +373,10 @@ overrides:
   ledger=sqlite: [ledger.detail="decisions", ledger.segments_at_once=500, ledger.lock_timeout_seconds=30, ledger.statement_timeout_seconds=600,
     ledger.synchronous="NORMAL", ledger.cache_mb=16, ledger.mmap_mb=0, ledger.temp_store="MEMORY", ledger.wal_checkpoint_pages=1000]
   model=external: [program=null, run_as=null, python=null, 'parameters={}', parameter_file=null, 'templates=[]', 'classes={}',
-    seed_parameter=null, seed_type=null, further_seeds=null, stop_when=null, check_seed=true, isolation=null, checkpoints=null,
-    'inputs=[]', 'ignore=[]', fresh=false, 'metrics={}', 'requirements=[]', resources.cpus=1, resources.memory_mb=null, 'collect.attributes=[]',
-    collect.reporters=null, 'collect.names=[]', collect.file=null, 'collect.patterns={}', collect.again=null, collect.every=null,
-    simulation.steps=null, checkpoint.every=null, limits.max_seconds=null, alerts.stalled_seconds=null]
+    seed_parameter=null, seed_type=null, further_seeds=null, fixed_seeds=null, stop_when=null, check_seed=true, isolation=null,
+    checkpoints=null, 'inputs=[]', 'ignore=[]', fresh=false, 'metrics={}', 'requirements=[]', resources.cpus=1, resources.memory_mb=null,
+    'collect.attributes=[]', collect.reporters=null, 'collect.names=[]', collect.file=null, 'collect.patterns={}', collect.again=null,
+    collect.every=null, collect.keep=null, simulation.steps=null, checkpoint.every=null, limits.max_seconds=null, alerts.stalled_seconds=null]
   model=network: [simulation.nodes=100, simulation.flows_per_node=20, simulation.steps=100, simulation.activation="simultaneous",
     signature.min_support=3, signature.cooldown_steps=10, signature.match_radius=2.0, signature.min_scale=0.5, voting.mode="detector",
     voting.competence=0.8, voting.max_benign_coverage=0.05, voting.unseen="judge", voting.unseen_neighbours=3, voting.unseen_radius=4.0,
@@ -423,7 +422,7 @@ overrides:
   validation=strict: [validation.mode="strict", 'validation.expectations=[]']
   validation=warn: [validation.mode="warn", 'validation.expectations=[]']
 strings:
-  metrics: [quorumlab_resource, quorumlab_runs, quorumlab_worker]
+  metrics: [quorumlab_release, quorumlab_resource, quorumlab_runs, quorumlab_worker]
   pages: [advice, benchmarks, compare, ledger, live, network]
   routes: [/health, /metrics, /ready]
   variables: [QUORUMLAB_ALERT_URLS, QUORUMLAB_CHECKPOINT_KEY_FILE, QUORUMLAB_DATA, QUORUMLAB_LEDGER_URL, QUORUMLAB_MAX_RESTARTS,
