@@ -18,10 +18,7 @@ from quorumlab.sim_core.runs.points.point_values import plain_name
 
 
 def on_best_curve(sweep: Sweep, response: Response, best: Ranking, names: Names) -> list[Statement]:
-    """Return the statements that replace the one on the best point. Usually there are none.
-
-    The best point is left out if it is no better than any other at its end of the axis.
-    """
+    """Return the statements on the best point and on the other end. Usually there are none."""
     layout = sweep.layout
     column = response.column
     drawing = column.drawing
@@ -45,6 +42,6 @@ def on_best_curve(sweep: Sweep, response: Response, best: Ranking, names: Names)
     if ranking is None or len(ranking.best) == len(ranking.standings):
         return []
     statement = of_ranking(ranking, names)
-    where = f"where {factor.short_name} is {factor.text(far)}, "
+    where = f"among the points where {factor.short_name} is {factor.text(far)}, "
     at_far_end = statement._replace(claim=where + statement.claim, lead=where + statement.lead)
-    return [at_far_end] if ends[near] <= {*best.best} else [of_ranking(best, names), at_far_end]
+    return [of_ranking(best, names), at_far_end]

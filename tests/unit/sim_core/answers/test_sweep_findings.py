@@ -22,8 +22,11 @@ def test_curves_are_ranked_where_they_differ():
     meanings = Meanings(figures=drawings_in({"f": {"x": "clients", "y": "y", "color": "rule"}}))
     runs = runs_of(cost, grid(clients=[1, 5, 10], rule=list(slopes)))
     report = report_of([replace(run, meanings=meanings) for run in runs], metrics=("y:lower",))
-    (best,) = [text for text in answer_of(report).texts if "lowest" in text]
-    assert best.startswith("where clients is 10, clients-10_rule-fixed has the lowest mean y (105)")
+    overall, at_end = [text for text in answer_of(report).texts if "lowest" in text]
+    assert overall.startswith("clients-1_rule-fixed shares the lowest mean y (15")
+    assert at_end.startswith(
+        "among the points where clients is 10, clients-10_rule-fixed has the lowest mean y (105)"
+    )
 
 
 def test_peak_of_the_mean_curve_is_not_quoted_as_a_rise():
