@@ -36,6 +36,8 @@ class Details(TypedDict, total=False):
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     arrays: dict[str, Any]  # see `runs.records.stored.ArrayDescription`
+    empty_lists: list[str]
+    empty_dictionaries: list[str]
     empty_tables: list[str]
     tables_of_conditions: dict[str, Any]  # see `runs.records.conditions`
     # Of the one run that is checked

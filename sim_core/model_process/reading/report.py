@@ -69,6 +69,14 @@ class _Counted(NamedTuple):
     has_only_counts: bool
 
 
+class _Lacking(NamedTuple):
+    """What a dictionary says about the keys that only other runs have."""
+
+    is_empty: bool
+    gives_lists: bool
+    """Whether a missing key stands for an empty list."""
+
+
 def is_counter(value: Any) -> bool:
     """Return whether a value is a dictionary of counts, in which a missing key means 0."""
     if not _has_type_of_counter(value):
@@ -160,8 +168,10 @@ class Report:
         """The run's tables by name, see `kept_tables`."""
         self.empty_tables: list[str] = []
         """Those without columns, such as an empty list that has records in other runs."""
-        self.empty: set[str] = set()
-        """The series and dictionaries without an item, as of the present step. Their sum is 0."""
+        self.empty_lists: set[str] = set()
+        """The series without an item, and each `defaultdict(list)`. "" is the result as a whole."""
+        self.empty_dictionaries: set[str] = set()
+        """As of the present step. Other runs may have a table in their place."""
         self.units: dict[str, str] = {}
         """The unit of each metric that was read from text, or "" if it had none."""
         self.categories: dict[str, str] = {}
@@ -186,7 +196,7 @@ class Report:
         """Forget the categories, data and counts of the previous step."""
         self.categories = {}
         self.data = {}
-        self.empty = set()
+        self.empty_dictionaries = set()
         if self.counts is not None:
             self.counts.present = {}
 
@@ -215,7 +225,7 @@ class Report:
         metrics = {}
         for path, found in _leaves(value, ()) if value is not None else ():
             name = ".".join(path) or "result"
-            if name in metrics and not isinstance(found, _Counted):
+            if name in metrics and not isinstance(found, (_Counted, _Lacking)):
                 raise Unusable(f"the model reports two metrics named {name!r}: rename one")
             if isinstance(found, float):
                 metrics[name] = self._in_first_unit(name, found)
@@ -229,11 +239,12 @@ class Report:
             elif isinstance(found, Summary):
                 if self.counts is not None:
                     self.counts.note(name, found.counts)
-            elif isinstance(found, dict):  # it has no entries
-                self.empty.add(name)
+            elif isinstance(found, _Lacking):
+                self._note_lacking(".".join(path), found, has_series=has_series)
             elif isinstance(found, list) and has_series:
+                self.empty_lists.discard(name)
                 if not found:
-                    self.empty.add(name)
+                    self.empty_lists |= {name, ".".join(path)}
                 elif isinstance(found[-1], Quantity):
                     self.units[name] = found[-1].unit
                 self.series[name] = list(map(float, found)) or [math.nan]
@@ -252,6 +263,12 @@ class Report:
         kept = [f".{k}." for table, each in self.records.items() for k in (table, *each["columns"])]
         kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
         return any(each in f".{name}." for each in kept)
+
+    def _note_lacking(self, name: str, found: _Lacking, *, has_series: bool) -> None:
+        if found.is_empty and name:
+            self.empty_dictionaries.add(name)
+        if found.gives_lists and has_series:
+            self.empty_lists.add(name)
 
     def _note_counter(self, name: str, found: _Counted, *, has_series: bool) -> None:
         if found.length is not None and not has_series:
@@ -310,8 +327,12 @@ class Report:
             extras["states"] = states
         if counters := self.counters.found():
             extras["counters"] = counters
-        if empty := sorted({*self.empty_tables, *self.empty}):
-            extras["empty_tables"] = empty
+        if self.empty_tables:
+            extras["empty_tables"] = self.empty_tables
+        if self.empty_lists:
+            extras["empty_lists"] = sorted(self.empty_lists)
+        if self.empty_dictionaries:
+            extras["empty_dictionaries"] = sorted(self.empty_dictionaries)
         units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
         return {"done": True, "metrics": metrics, "units": units, **extras}
 
@@ -334,7 +355,7 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
     """Yield each part's path with a number, a list of numbers, or `_Other` if it is neither.
 
     Before that, a category also yields its name, and a `Summary` yields itself. A counter yields
-    `_Counted` after its parts, and a dictionary without entries yields `{}`.
+    `_Counted` after its parts, and a dictionary may yield `_Lacking` before them.
     """
     number = _reported_number(value)
     category = name_of(value) if number is None or isinstance(value, Enum) else None
@@ -364,8 +385,10 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
     if fields is None or (path and len(fields) > MAX_NESTED):
         yield path, _Other(value)
         return
-    if path and not fields and isinstance(value, dict) and type(value) is not Summary:
-        yield path, {}
+    if isinstance(value, dict) and type(value) is not Summary:
+        gives_lists = isinstance(value, defaultdict) and value.default_factory is list
+        if gives_lists or not value:
+            yield path, _Lacking(not value, gives_lists)
     leaves = _leaves_of_fields(fields, path)
     if all(map(_has_type_of_counter, items or [value])):
         has_only_counts = all(map(is_counter, items or [value]))

@@ -36,7 +36,7 @@ from quorumlab.sim_core.results.series.stored_series import (
     stored_series,
 )
 from quorumlab.sim_core.runs.files.small_files import many_reads
-from quorumlab.sim_core.runs.records.stored import descriptions, is_empty_in
+from quorumlab.sim_core.runs.records.stored import EMPTY_LISTS, descriptions, is_in_empty_list
 from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
     FORMS,
@@ -186,8 +186,7 @@ def _evaluate(
             results[text] = None
             continue
         values = series.get(expression.series, np.empty(0))
-        is_sum_of_nothing = expression.function == "sum" and np.isnan(values).all()
-        if is_sum_of_nothing and is_empty_in(record.details, expression.series):
+        if expression.function == "sum" and _has_no_items(record, expression.series):
             results[text] = 0.0
             continue
         if expression.clock is not None:
@@ -213,6 +212,13 @@ def _evaluate(
             problem = "comes from a single value, not from a series,"
             caveats.append(_caveat("single-value", text, problem))
     return results, caveats
+
+
+def _has_no_items(run: RunRecord, series: str) -> bool:
+    """Return whether a series is an empty list, as opposed to a missing or undefined one."""
+    if series in run.details.get(EMPTY_LISTS, ()):
+        return True
+    return series not in run.metrics and is_in_empty_list(run.details, series)
 
 
 def _reach(expression: Expression, length: int) -> int:

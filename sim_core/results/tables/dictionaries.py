@@ -18,7 +18,12 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.records.state_counts import COUNTERS
-from quorumlab.sim_core.runs.records.stored import EMPTY, SMALL, descriptions
+from quorumlab.sim_core.runs.records.stored import (
+    EMPTY_DICTIONARIES,
+    SMALL,
+    descriptions,
+    is_in_empty_list,
+)
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -35,15 +40,16 @@ def with_large_dictionaries(workspace: Path, records: list[RunRecord]) -> list[R
 
 
 def may_need_larger_runs(name: str, records: Sequence[RunRecord]) -> bool:
-    """Return whether a name asks for a table that has been empty, or a small dictionary, in all runs so far."""
-    empty = {table for run in records for table in run.details.get(EMPTY, ())}
-    empty -= {table for run in records for table in descriptions(run.details)}
-    if "result" in empty or empty.intersection(re.findall(r"([\w.]+)\.\w", name)):
+    """Return whether a name asks for a part of a list or dictionary that may have more in later runs."""
+    words = re.findall(r"[\w.]+", name)
+    if any(is_in_empty_list(run.details, word) for run in records for word in words):
+        return True
+    empty = {each for run in records for each in run.details.get(EMPTY_DICTIONARIES, ())}
+    if any(word.startswith(f"{each}.") for each in empty for word in words):
         return True
     tables = re.findall(r"([\w.]+)\.(?:key|value)\b", name)
-    return any(
-        metric.startswith(f"{table}.") for table in tables for metric in metric_names(records)
-    )
+    known = metric_names(records)
+    return any(metric.startswith(f"{table}.") for table in tables for metric in known)
 
 
 def _small_forms(records: Sequence[RunRecord]) -> Iterator[tuple[str, set[str]]]:

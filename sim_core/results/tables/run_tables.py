@@ -22,6 +22,7 @@ from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
 from quorumlab.sim_core.runs.records.stored import (
     EMPTY,
+    EMPTY_DICTIONARIES,
     FINAL_AGENTS,
     SMALL,
     Description,
@@ -88,7 +89,7 @@ class RunTables:
                 self.parts.append(
                     Part(run, StoredFile(folder, table_file(key, run_tables)), run_tables[key])
                 )
-            elif name in run.details.get(EMPTY, ()):
+            elif name in (*run.details.get(EMPTY, ()), *run.details.get(EMPTY_DICTIONARIES, ())):
                 self.empty.append(run)
             else:
                 self.lacking.append(run)

@@ -15,7 +15,10 @@ TABLES = "tables"
 ARRAYS = "arrays"
 """The key of the arrays in a run's details, and their folder among its files."""
 EMPTY = "empty_tables"
-"""The key under which the details name the empty lists, arrays and dictionaries. These have no file."""
+"""The key under which the details name the tables without columns. These have no file."""
+EMPTY_LISTS = "empty_lists"
+"""The key of the series without an item, and of the dictionaries that give one for a missing key."""
+EMPTY_DICTIONARIES = "empty_dictionaries"
 SMALL = "small_dictionaries"
 """The key under which a run that has been read names, for a table that it lacks, the metrics in its place."""
 LAST_COLLECTED = "last_collected"
@@ -64,14 +67,13 @@ def descriptions(details: Mapping[str, Any]) -> dict[str, Description]:
     }
 
 
-def is_empty_in(details: Mapping[str, Any], series: str) -> bool:
-    """Return whether a run has reported a series, or the table that would have it, without any item.
+def is_in_empty_list(details: Mapping[str, Any], series: str) -> bool:
+    """Return whether a series that a run lacks would be part of one of its empty lists.
 
-    >>> [is_empty_in({EMPTY: ["claims"]}, name) for name in ("claims", "claims.cost", "cost")]
-    [True, True, False]
+    >>> [is_in_empty_list({EMPTY_LISTS: ["claims"]}, name) for name in ("claims.cost", "cost")]
+    [True, False]
     """
-    empty = details.get(EMPTY, ())
-    return any(name == "result" or f"{series}.".startswith(f"{name}.") for name in empty)
+    return any(not name or series.startswith(f"{name}.") for name in details.get(EMPTY_LISTS, ()))
 
 
 def table_file(name: str, names: Iterable[str]) -> str:

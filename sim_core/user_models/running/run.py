@@ -392,6 +392,10 @@ class ExternalRun(SeparateProcess):
             details["last_collected"] = {
                 stored_name(name): value for name, value in earlier.items()
             }
+        if "empty_lists" in done:
+            details["empty_lists"] = done["empty_lists"]
+        if "empty_dictionaries" in done:
+            details["empty_dictionaries"] = done["empty_dictionaries"]
         if "empty_tables" in done:
             details["empty_tables"] = done["empty_tables"]
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]

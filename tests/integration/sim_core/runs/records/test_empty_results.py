@@ -5,10 +5,10 @@ import math
 import pytest
 
 import quorumlab
-from tests.support.commands.projects import ran, shared_project
+from tests.support.commands.projects import attempt, ran, shared_project
 
 MODELS = """
-from collections import Counter
+from collections import Counter, defaultdict
 
 import numpy as np
 import pandas as pd
@@ -26,6 +26,16 @@ def insure(seed=0):
         "unknown": costs or None,
         "diverged": costs or [np.nan, np.nan],
     }
+
+def losses(seed=0):
+    found = defaultdict(list)
+    for kind in ("fire", "flood")[:seed]:
+        found[kind] += [3, 3]
+    diverged = [1, 2] if seed else [np.nan, np.nan]
+    return {"loss": found, "plain": dict(found), "result": [1] * seed, "diverged": diverged}
+
+def tries(seed=0):
+    return {"errors": {}, "rows": [{"kind": kind, "y": seed} for kind in "ab"]}
 
 def records(seed=0):
     return [{"cost": 2.0}] * seed
@@ -67,3 +77,16 @@ def test_sum_of_no_items_is_zero(sizes):
 )
 def test_empty_list_may_be_the_only_result(name, arguments):
     assert runs_of(name, [0, 3], "--model", *arguments)["total"].tolist() == [0, 6]
+
+
+def test_missing_key_is_an_empty_list_only_if_the_dictionary_says_so():
+    runs_of("losses", [0, 1, 2], "--model", "m.py:losses", "outcomes.floods=sum(loss.flood)")
+    runs = quorumlab.load("losses", metrics=["sum(plain.flood)", "sum(diverged)"]).to_frame()
+    assert runs["floods"].tolist() == [0, 0, 6]
+    assert runs["sum(plain.flood)"].isna().tolist() == [True, True, False]
+    assert runs["sum(diverged)"].isna().tolist() == [True, False, False]
+
+
+def test_empty_dictionary_hides_no_misspelt_column():
+    done = attempt("--model", "m.py:tries", "within=[kinds]")
+    assert (done.code, "did you mean kind" in done.err) == (2, True), done
