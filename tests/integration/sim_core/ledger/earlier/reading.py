@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
 
 import quorumlab
@@ -51,7 +52,9 @@ def read(name: str) -> Reading:
     }
 
 
-def content(file: Path) -> str | dict[str, list[Any]]:
+def content(file: Path) -> str | list[Any] | dict[str, list[Any]]:
+    if file.suffix == ".npy":
+        return np.load(file).tolist()
     return columns(pd.read_parquet(file)) if file.suffix == ".parquet" else file.read_text()
 
 

@@ -17,6 +17,7 @@ from tests.integration.sim_core.ledger.earlier.used_project import (
     ARCHIVED,
     LAST_COMMANDS,
     WITH_AGENTS,
+    WITH_DATA,
 )
 from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES, KEY_FILE, ORIGIN
 from tests.support.commands.inline import call
@@ -109,7 +110,7 @@ def numbers(reading: Reading) -> Reading:
 
 def expect_whole(expected: dict) -> None:
     """Where a later command changed what the release showed, the earlier value may be back."""
-    added_later = {"policies", *(each.name for each in WITH_AGENTS)}
+    added_later = {"policies", *(each.name for each in (*WITH_AGENTS, *WITH_DATA))}
     assert expected["last"].keys() >= LAST_COMMANDS.keys() - added_later
     for name, last in expected["last"].items():
         if name != "coarse" or "f1" in last["runs"]:  # 0.3.0 erased its results, see below

@@ -93,6 +93,14 @@ class Fair(Market):
         with open("fair.log", "a") as log:
             print(self.firms[0].price, file=log)
 """,
+    "field.py": """import numpy as np
+
+
+def simulate(n_plants=2, seed=0):
+    rng = np.random.default_rng(seed)
+    heights = dict(enumerate(rng.random(n_plants).tolist()))
+    return {"n": n_plants + rng.random(), "soil": rng.random((2, 3)), "heights": heights}
+""",
     "checks.yaml": """- type: expect_column_values_to_be_between
   kwargs: {column: wait, max_value: 5}
 """,
@@ -138,6 +146,12 @@ WITH_AGENTS = (
     Command("town-halted", f"{TOWN} collect.every=5 {HALTED}", code=KILLED),
 )
 """Experiments with tables of agents, which exist from 0.4.0 on."""
+LEVEL = "thresholds.long={x:longest,y:wait,level:4,half_width:2}"
+WITH_DATA = (
+    Command("field", "run -m --model field.py:simulate parameters.n_plants=0,2,201"),
+    Command("tipping", f"run -m {DESK} parameters.longest=2.0,16.0 {LEVEL}", 10),
+)
+"""Experiments with arrays, a large dictionary and a threshold, which exist from 0.9.0 on."""
 HISTORY = (
     # The same runs at three lengths: extended, and then asked for at an earlier step.
     Command("network-12", f"{NETWORK} simulation.steps=12"),
@@ -180,7 +194,8 @@ HISTORY = (
     Command("network-halted", f"{NETWORK} {HALTED}", code=KILLED),
     Command("stock-halted", f"{STOCK} {HALTED}", code=KILLED),
     *WITH_AGENTS,
+    *WITH_DATA,
 )
 LAST_COMMANDS = {command.name: command for command in HISTORY}
 INTERRUPTED = [command.name for command in HISTORY if command.code == KILLED]
-ARCHIVED = ("network-12", "network-24", "diary-3", "diary-6", "fit", "town", "market")
+ARCHIVED = ("network-12", "network-24", "diary-3", "diary-6", "fit", "town", "market", "field")
