@@ -72,7 +72,7 @@ def compose(engine, tmp_path_factory):
 
 def test_workspace_and_ledger_of_the_last_release_open(compose, tmp_path):
     """The release's code takes the place of today's in one container, and makes the ledger."""
-    packed = subprocess.run(["git", "archive", "0f18191e"], cwd=ROOT, capture_output=True)
+    packed = subprocess.run(["git", "archive", "17ed33e2"], cwd=ROOT, capture_output=True)
     if packed.returncode:
         pytest.skip(f"needs the whole history: {packed.stderr.decode()}")
     (release := tmp_path / "release").mkdir()
@@ -87,7 +87,8 @@ def test_workspace_and_ledger_of_the_last_release_open(compose, tmp_path):
     wait_until(lambda: re.match(r"\d+\.", compose(*look_up, check=False)))
     compose.expect_as_by_hand("old")
     assert "ledger verified" in compose.in_worker("quorumlab", "verify", "old")
-    assert "(8 reused)" in compose.in_worker(*study, "experiment.name=new", "output.plots=false")
+    assert "(0 reused)" in compose.in_worker(*study, "experiment.name=new", "output.plots=false")
+    compose.expect_as_by_hand("new")
 
 
 def test_sweep_from_the_form_survives_a_killed_worker_and_a_restart_of_postgresql(compose, page):
