@@ -20,7 +20,12 @@ FLU = (
 FACTORS = "{parameters.beta: {low: 0.5, high: 4}, parameters.gamma: {low: 0.1, high: 1}}"
 STUDY = {
     "fit": ("calibrate.data=observed.csv", f"calibrate.factors={FACTORS}", "calibrate.runs=400"),
-    "policies": ("design=table", "design.path=scenarios.csv", "uncertainty.table=fit"),
+    "policies": (
+        "design=table",
+        "design.path=scenarios.csv",
+        "uncertainty.table=fit",
+        "experiment.replicates=5",
+    ),
     "inputs": ("design=saltelli", f"design.factors={FACTORS}", "design.samples=8"),
 }
 
