@@ -21,10 +21,11 @@ import numpy as np
 from quorumlab.sim_core.figures.charts import view_parts
 from quorumlab.sim_core.figures.charts.encodings import is_dot_drawn
 from quorumlab.sim_core.figures.charts.layers import value_parts, value_tooltip
-from quorumlab.sim_core.figures.charts.theme import CONFIG, cycled_dashes
+from quorumlab.sim_core.figures.charts.theme import CONFIG, INK, cycled_dashes
 from quorumlab.sim_core.figures.charts.view_parts import Spec, columns_of, factor_parts
 from quorumlab.sim_core.figures.colours import PALETTE, palette
 from quorumlab.sim_core.figures.tables.arrangement import (
+    MAX_TRENDS,
     Arrangement,
     arrange,
     is_beside_lines,
@@ -117,6 +118,8 @@ class Views:
             "templates": view_parts.TEMPLATES,
             "sizes": view_parts.SIZES,
             "no_colour": view_parts.NO_COLOUR,
+            "pooled_trend": {"value": INK},
+            "max_trends": MAX_TRENDS,
             "joined": view_parts.named_colours([], view_parts.JOINED, ""),
             "palettes": [list(PALETTE), palette(MAX_JOINED)],
             "dashes": cycled_dashes(MAX_JOINED),

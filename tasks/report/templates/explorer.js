@@ -106,13 +106,16 @@
     return rows;
   }
 
+  const hasFewColors = ({ colors, cells }) => colors.length > 0 && nGroups(colors, cells) <= page.max_trends;
+
   // The same as `_dots` in over_factors.py.
   function addTrend(rows, metric, view, found) {
     const x = page.factors[view.x];
-    const effects = found.panels.length ? metric.columns.mean : metric.columns[`e${view.x}`];
+    const groups = [...found.panels, ...(hasFewColors(found) ? found.colors : [])];
+    const effects = groups.length ? metric.columns.mean : metric.columns[`e${view.x}`];
     const bins = new Map();
     for (const row of rows) {
-      const key = `${x.middles[row.cell]} ${keyOf(found.panels, row.cell)}`;
+      const key = `${x.middles[row.cell]} ${keyOf(groups, row.cell)}`;
       row.is_drawn = Boolean(page.is_drawn[row.cell]);
       row.is_trend = !bins.has(key);
       row.is_trend ? bins.set(key, [row]) : bins.get(key).push(row);
@@ -154,6 +157,7 @@
       x: x.x, bin: x.bin, across: x.across, cell_width: x.cell_width,
       color: colour.color, dash: colour.dash, down: colour.down, offset: colour.offset, cell_height: colour.cell_height,
       shape: { value: "circle" },
+      trend_color: hasFewColors(found) ? colour.color : page.pooled_trend,
       trend_dash: page.no_colour.dash,
       tooltip: [...used.map((factor) => factor.tooltip), ...metric.tooltip],
       is_labelled: x.is_small && colour.is_small && !panels.length ? "isValid(datum.mean)" : "false",
