@@ -177,7 +177,8 @@ def _set_names(drawn: DrawnAxis, places: Values, labels: Sequence[str], gap: int
     width = _shortest_lines(labels, gap * math.sin(math.radians(SLANT)), is_centred=False)
     reach = _size(labels[0], width)[0] * math.cos(math.radians(SLANT)) - 2 * USUAL_LABEL
     n_lines = max(_size(label, width)[1] for label in labels)
-    is_upright = gap - max(0, reach) / len(labels) < 3 * n_lines
+    has_formula = any(as_plain(label) != label for label in labels)  # an exponent needs room
+    is_upright = gap - max(0, reach) / len(labels) < 3 * n_lines + has_formula
     drawn.set_ticks(places, _in_lines(labels, width))
     for label in drawn.get_ticklabels():
         label.set(rotation=90 if is_upright else SLANT, rotation_mode="anchor", ha="right")

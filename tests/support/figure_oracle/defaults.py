@@ -18,7 +18,7 @@ def judge_default(picture, study, cells):
     """Return the mismatches. Panels with other outcomes or another x are figures of their own."""
     charts = {}
     for panel in picture.panels:
-        words = [*panel.headings, panel.y_title, picture.title]
+        words = [*panel.headings, panel.y_title, panel.key_title, picture.title]
         outcome = next((name for word in words for name in study.outcomes if name in word), None)
         headings = tuple(each for each in panel.headings if _factors_in([each], "", cells))
         chart = charts.setdefault((outcome, _factor_of(panel.x_title, cells)), [])

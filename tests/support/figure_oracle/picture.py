@@ -103,6 +103,8 @@ class Panel:
     """Its own, and those that it shares with other panels."""
     foot: float = -math.inf
     """On a logarithmic y axis, the values up to this one are at the panel's lower edge."""
+    key_title: str = ""
+    """That of a heat map's colour bar."""
 
 
 @dataclass(frozen=True)

@@ -80,6 +80,7 @@ def _panel(axes, shapes, legends, keys, caption, glossary, flaws):
     labels = labels_of(x_axis, "x label", glossary), labels_of(y_axis, "y label", glossary)
     notes = _notes(caption, y_title)
     foot = -math.inf
+    keys = sorted(keys, key=lambda key: _distance(axes, key))
     if keys or any(shape.kind == "tile" for own in shapes.values() for shape in own):
         marks = list(_cells(shapes[axes], (x_axis, y_axis), labels, legends, keys, flaws))
     else:
@@ -99,7 +100,13 @@ def _panel(axes, shapes, legends, keys, caption, glossary, flaws):
         marks=tuple(marks),
         legends=tuple(each.legend for each in legends),
         foot=foot,
+        key_title=keys[0].title if keys else "",
     )
+
+
+def _distance(axes, key):
+    """Of several colour bars, a panel has the next one on its right, at its own height."""
+    return key.left < axes.bbox.x1, abs(key.left - axes.bbox.x1) + abs(key.top - axes.bbox.y0)
 
 
 def _entries(shape, legends):
