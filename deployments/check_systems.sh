@@ -8,7 +8,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/.."
 unix_only=(
-    sim_core/system/machine/forked sim_core/user_models/process/{stacks,shared_libraries}
+    sim_core/system/machine/forked sim_core/user_models/process/control/{stacks,shared_libraries}
     sim_core/model_process/{fork_server,forking,serving/shared_libraries,serving/watcher,trials/seeds}
     tasks/processes/fork_servers tasks/executors/ray/{command_environment,link}
     flows/services/ray_service flows/slurm/{client,array_job} flows/cli/commands/job/running
