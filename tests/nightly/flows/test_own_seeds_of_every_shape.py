@@ -92,5 +92,5 @@ def test_archive_is_reproduced_and_a_search_is_refused():
 def test_form_takes_seeds(monkeypatch):
     monkeypatch.setenv("QUORUMLAB_OVERRIDES", "executor=inline tracking=off output.plots=false")
     write({"m.py": IMPORTS + SHAPES["function"][1], "conf/model/m.yaml": "program: m.py:f"})
-    model_form("m")(seeds=SEEDS, replicates=5, name="f")
+    model_form("m")(seeds=SEEDS, replicates=30, name="f")  # the browser sends the default too
     assert quorumlab.load("f").runs["y"].tolist() == BY_HAND

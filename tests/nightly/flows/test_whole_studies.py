@@ -72,7 +72,7 @@ def test_cached_input_works_with_workers_reuse_and_archives(program, tmp_path_fa
     command = ("run", "-m", "--model", "cascade.py:simulate", "ignore=[cascade-cache/]", *QUIET)
     first = program.run(*command, "parameters.threshold=0.2,0.4,0.6", "executor=processes")
     assert "warning" not in first.stdout + first.stderr
-    assert len(list(home.rglob("output.pkl"))) == 3
+    assert len(list(home.rglob("output.pkl"))) == 4, "for three replicates, and the trial of seeds"
     shutil.rmtree(home / ".cache" / "cascade-cache")
     write({"plot.py": "print()"})
     more = program.run(*command, "parameters.threshold=0.2,0.4,0.6,0.8", "experiment.name=more")
