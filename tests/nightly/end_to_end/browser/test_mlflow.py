@@ -52,9 +52,8 @@ def test_points_of_one_sweep_and_of_two_are_compared(
         done = services.run("run", *SWEEP, f"experiment.name={name}")
         assert done.returncode == 0, done.stderr
     links = mlflow_links("three-coins", services.workspace)
-    address = links[ALL_POINTS].partition("/#")[0]
     with pytest.MonkeyPatch.context() as patch:  # a password must not reach the links
-        patch.setenv("MLFLOW_TRACKING_URI", address.replace("//", "//me:secret@"))
+        patch.setenv("MLFLOW_TRACKING_URI", Services(services, ()).mlflow)
         assert mlflow_links("three-coins", services.workspace) == links
     assert links[ALL_POINTS] in done.stdout
     page.add_locator_handler(
