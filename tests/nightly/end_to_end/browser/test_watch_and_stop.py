@@ -127,7 +127,8 @@ def test_worse_night_leads_its_pages(project, page, picture):
 
     def night():
         started = services.ask("POST", f"deployments/{deployment}/create_flow_run", {}).json()
-        return wait_for_state(services, started["id"], "COMPLETED")["name"]
+        ended = wait_for_state(services, started["id"], "COMPLETED")
+        return ended["labels"]["quorumlab.experiment"]
 
     night()
     (services.program.folder / "depot.py").write_text(MODEL.replace("YIELD = 1.0", "YIELD = 0.8"))
