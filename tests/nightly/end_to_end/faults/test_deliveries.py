@@ -52,9 +52,11 @@ def test_two_commands_at_once_deliver_once(tmp_path):
     for attempt in range(5):
         program = project_in(tmp_path / str(attempt))
         rivals = [program.start(*RUN) for _ in range(2)]
-        for rival in rivals:
-            rival.communicate()
-        assert [rival.returncode for rival in rivals] == [0, 0]
+        errors = [rival.communicate()[1] for rival in rivals]
+        first, second = sorted(zip((rival.returncode for rival in rivals), errors, strict=True))
+        assert first[0] == 0, first
+        # A command that starts after the first delivery finds another input, and is refused.
+        assert second[0] == 0 or (second[0] == 2 and "count.txt changed" in second[1]), second
         expect_delivered_once(program.folder)
 
 
