@@ -70,9 +70,11 @@ if ! cmp --silent .python-version "$top/ready"; then
 
     # Python calls two more functions that Wine 8 lacks, and has its own way to do without each.
     rm "$python/DLLs/_wmi.pyd" # `platform` asks it for the version of Windows
-    printf 'import _winapi\n\ndel _winapi.CopyFile2  # for shutil.copy2\n' >"$python/Lib/sitecustomize.py"
     cp .python-version "$top/ready"
 fi
+# The other is for shutil.copy2. A sitecustomize.py would be hidden by that of the tests.
+rm -f "$python/Lib/sitecustomize.py"
+echo 'import _winapi; vars(_winapi).pop("CopyFile2", None)' >"$python/Lib/site-packages/wine.pth"
 
 install() {
     "$top/tools/bin/uv" pip install --quiet --python "$top/tools/bin/python" --python-platform windows \
