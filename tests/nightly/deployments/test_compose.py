@@ -39,7 +39,7 @@ def composed(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> It
     made = with_databases(tmp_path_factory.mktemp("composed"), postgres.port, QUICKER)
     made.run("worker", "quorumlab", "init", made.places["/project"])
     # Without a default model of its own, the project also gets the built-in model's deployments.
-    Path(made.places["/project"], "conf/config.yaml").unlink()
+    Path(made.places["/project"], "conf/default_model.yaml").unlink()
     try:
         for service in ("prefect", "mlflow", "dashboard", "register", "worker"):
             made.start(service)

@@ -29,7 +29,7 @@ TEXTS = [
 def test_paper_compiles(tmp_path):
     tables = [ReportTable(text, [TableColumn(text, [text] * 2)] * 2) for text in TEXTS]
     methods = Methods(" ".join(TEXTS), [*REFERENCES.values(), "[x"])
-    subject = ReportData("t", [], [], [], Findings(NOT_COMPARED, tables=tables), methods)
+    subject = ReportData("t", [], [], [], Findings(NOT_COMPARED, tables=lambda _: tables), methods)
     write_paper(subject, "a\nb", tmp_path)
     main = r"\documentclass{article}\begin{document}\input{methods}\input{tables}\end{document}"
     (tmp_path / "main.tex").write_text(main)

@@ -55,7 +55,7 @@ def unpack(tmp_path, request, monkeypatch):
 
 @pytest.fixture
 def same_python(monkeypatch):
-    """Stand for a user whose release has run in today's Python. The archives were written in 3.11."""
+    """Stand for a user whose release has run in today's Python. Up to 0.8.0, they ran in 3.11."""
     differences = loaded_model.library_differences
     monkeypatch.setattr(
         loaded_model,

@@ -1,6 +1,6 @@
 """What the releases stored opens with its original numbers, in another folder than it was written in.
 
-The releases ran in Python 3.11 with NumPy 2.4, so their runs are never mixed with today's.
+Up to 0.8.0, the releases ran in Python 3.11 with NumPy 2.4, so their runs are never mixed with today's.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from quorumlab.tasks.mlflow.store.client import mlflow_client
 from tests.integration.sim_core.ledger.earlier.write_workspaces import (
     CLINIC,
     COMMON,
+    NEWEST,
     ORIGIN,
 )
 from tests.support.commands.inline import call
@@ -39,6 +40,7 @@ RELEASES = (
     "89b2842d",
     "953cc4a6",
     "c42d908e",
+    NEWEST,
 )
 ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
 
@@ -100,8 +102,11 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
     assert any(0 < steps < 24 for _, steps, _ in before)
     said = old.call("resume", "halted")
     expect_numbers(quorumlab.load("halted", workspace=old.folder).runs, runs)
-    assert "the code that simulates halted has changed" in said
-    assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
+    if archive.startswith(NEWEST):
+        assert stored(old, "halted") == [(r["run_id"], r["steps"], r["ledger_head"]) for r in runs]
+    else:
+        assert "the code that simulates halted has changed" in said
+        assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
 
 
 @pytest.mark.nightly_except("5c4aa13-sweep")

@@ -19,7 +19,12 @@ from tests.integration.sim_core.ledger.earlier.used_project import (
     WITH_AGENTS,
     WITH_DATA,
 )
-from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES, KEY_FILE, ORIGIN
+from tests.integration.sim_core.ledger.earlier.write_workspaces import (
+    ARCHIVES,
+    KEY_FILE,
+    NEWEST,
+    ORIGIN,
+)
 from tests.support.commands.inline import call
 
 N_REPEATED = {
@@ -29,6 +34,7 @@ N_REPEATED = {
     "89b2842d": 34,
     "953cc4a6": 34,
     "c42d908e": 34,
+    NEWEST: 40,
 }
 """By release, the runs to repeat: 20 of the calibration, and all others of its archive."""
 CONTINUED = "c42d908e"
@@ -38,6 +44,7 @@ AT_NIGHT = (
     ("89b2842d", "postgresql"),
     ("953cc4a6", "postgresql"),
     ("c42d908e", "postgresql"),
+    (NEWEST, "postgresql"),
 )
 """These releases have the schema of 0.4.0, so the cases with SQLite cover most of what is new."""
 of_each_release = pytest.mark.parametrize("release", N_REPEATED)
@@ -117,7 +124,7 @@ def expect_whole(expected: dict) -> None:
             assert differences(read(name), last, expected["ended"][name][-1]) == {}, name
 
 
-@pytest.mark.nightly_except("cb6c1a75-sqlite", "c42d908e-sqlite")
+@pytest.mark.nightly_except("cb6c1a75-sqlite", "c42d908e-sqlite", f"{NEWEST}-sqlite")
 @of_each_release_on_both
 def test_every_experiment_opens_whole_and_only_the_users_expectation_is_broken(used, release):
     expect_whole(used.expected)
@@ -144,7 +151,9 @@ def test_failure_and_quarantine_of_another_experiment_do_not_show(used):
 
 @pytest.mark.nightly
 @of_each_release_on_both
-def test_new_experiment_reuses_no_run_of_other_libraries_and_has_the_same_numbers(used, database):
+def test_new_experiment_reuses_no_run_of_other_libraries_and_has_the_same_numbers(
+    used, release, database
+):
     ledger = []
     if database == "postgresql":
         url = json.loads((used.folder / "ledger.json").read_text())["url"]
@@ -153,7 +162,7 @@ def test_new_experiment_reuses_no_run_of_other_libraries_and_has_the_same_number
         (ended,) = used.expected["ended"][name]
         arguments = LAST_COMMANDS[name]._replace(name=f"{name}-again").arguments
         done = call(*arguments, *ledger, columns=400)
-        assert "(0 reused)" in done.out, done
+        assert f"({2 if release == NEWEST else 0} reused)" in done.out, done
         assert differences(read(f"{name}-again"), numbers(ended)) == {}, name
 
 
@@ -228,19 +237,23 @@ def test_finished_calibration_and_search_are_not_simulated_again(used):
 @of_each_release_on_both
 def test_interrupted_experiments_go_on_from_their_checkpoints_or_start_over(used, release):
     resumed = used.expected["resumed"]
-    assert "numpy 2.4.6 -> " in used.call("resume", "network-halted")
+    assert ("numpy 2.4.6 -> " in used.call("resume", "network-halted")) == (release != NEWEST)
     assert differences(read("network-halted"), numbers(resumed["network-halted"])) == {}
 
     said = used.call("resume", "stock-halted")
-    assert ("starts over" in said) == (release != CONTINUED)
+    goes_on = release in (CONTINUED, NEWEST)
+    assert ("starts over" in said) != goes_on
     expected = resumed["stock-halted"]
     assert read("stock-halted")["runs"]["sales"] == within_rounding(expected["runs"]["sales"])
-    if release == CONTINUED:
+    if goes_on:
         assert differences(read("stock-halted"), results(expected)) == {}
         summary = json.loads((used.folder / "experiments/stock-halted/summary.json").read_text())
         assert 8 in [run["resumed_from_step"] for run in summary["runs"]]
 
-    if "town-halted" in resumed:
+    if release == NEWEST:
+        used.call("resume", "town-halted")
+        assert differences(read("town-halted"), results(resumed["town-halted"])) == {}
+    elif "town-halted" in resumed:
         done = call("resume", "town-halted", columns=400)
         assert (done.code, "mesa 3.3" in done.err, "quorumlab run" in done.err) == (2, True, True)
 

@@ -44,6 +44,8 @@ from tests.integration.sim_core.ledger.earlier.used_project import (
 from tests.support.services.postgres import find_programs, postgres_server
 
 ARCHIVES = Path(__file__).with_name("workspaces")
+NEWEST = "bb7aff69"
+"""0.9.0. It ran with the locked libraries, so its runs are reused and go on, until those are upgraded."""
 ORIGIN = Path("/tmp/quorumlab-release")
 """Where they are written. The workspaces remember it, so tests open them as moved ones."""
 LINK = Path("/tmp/quorumlab-checkout")
