@@ -152,8 +152,9 @@ def test_failure_and_quarantine_of_another_experiment_do_not_show(used):
 @pytest.mark.nightly
 @of_each_release_on_both
 def test_new_experiment_reuses_no_run_of_other_libraries_and_has_the_same_numbers(
-    used, release, database
+    used, release, database, monkeypatch
 ):
+    monkeypatch.setenv("RATE", LAST_COMMANDS["market"].rate)  # the project's version covers it
     ledger = []
     if database == "postgresql":
         url = json.loads((used.folder / "ledger.json").read_text())["url"]
