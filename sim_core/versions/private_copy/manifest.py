@@ -195,7 +195,9 @@ class RunInputs:
                 continue
             if (as_read := self._hash_as_read(path, stamp)) is not None:
                 hashes[name] = as_read
-            if stamp is not None and not os.path.lexists(checkout.original(path)):
+            # An earlier run may have delivered its own file of that name, which this one has not seen.
+            was_absent = text in opened.missed and checkout.is_private(path)
+            if stamp is not None and (was_absent or not os.path.lexists(checkout.original(path))):
                 hashes.pop(name, None)  # made during the run, by another program
             elif stamp is not None and str(path.parent) in opened.listed and path.suffix != ".py":
                 patterns.update(_patterns_like(Path(name), path.parent, written)[:1])

@@ -70,6 +70,15 @@ def test_path_that_is_added_to_a_folder_is_found(project, code):
     assert find_mentions([project / "m.py"], project).paths == {"../data/a.h5"}
 
 
+def test_database_that_each_run_creates_and_opens_again_is_no_input():
+    model(
+        "sqlite3.connect('log.db').executescript('create table t as select 1 as v')",
+        "sqlite3.connect('log.db').executescript('update t set v = v + 1')",
+        "return sqlite3.connect('log.db').execute('select v from t').fetchone()[0]",
+    )
+    assert results(FUNCTION, THREE) == ([2, 2, 2], 0)
+
+
 def test_change_in_an_open_sqlite_database_is_noticed():
     model("return sqlite3.connect('../a.db').execute('select v from t').fetchone()[0]")
     with closing(sqlite3.connect("../a.db")) as database:
