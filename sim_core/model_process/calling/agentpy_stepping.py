@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ..protocol import Values
-from ..reading.report import summarise
+from ..reading.leaves import summarise
 from .stepping import Stepper
 
 

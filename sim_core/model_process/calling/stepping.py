@@ -58,9 +58,10 @@ from ..reading.categories import StateCounts
 from ..reading.collections_log import catch_up, clock_of, notes_of
 from ..reading.collectors import Collector, collectors_of, newest, random_state, undisturbed
 from ..reading.kept_tables import Table
+from ..reading.leaves import summarise
 from ..reading.mesa_names import expect_records
 from ..reading.recorders import expect_all_read, recorded, recorded_tables, recorder_of, skips_steps
-from ..reading.report import Report, summarise
+from ..reading.report import Report
 from .reporters import Reporters
 from .stopping import (
     flags_of,

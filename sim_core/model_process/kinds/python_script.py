@@ -38,7 +38,8 @@ from ..messages import Description, Request, Response
 from ..protocol import PRINTED, Unusable, Values, doubt, is_own_file
 from ..reading.attributes import named_attributes
 from ..reading.kept_data import keep_data
-from ..reading.report import Report, listed, number_of
+from ..reading.leaves import number_of
+from ..reading.report import Report, listed
 from ..reading.text import ResultFile, read_printed
 
 FROM_VARIABLES = doubt(

@@ -22,8 +22,9 @@ The order of events
    `attributes`. `text` reads printed text and result files, with `tables` for tables in text,
    `cell_rules` for decimal signs and totals, and `units`. `calling/reporters.py` calls the user's
    own functions, and `example_reporter` writes one for the error of a model without numbers.
-2. `report` flattens the values into metrics and series, and gathers the run's warnings. Strings and
-   enums go to `categories`, and `counters` notes the dictionaries whose missing keys are zeros.
+2. `leaves` takes the values apart. `report` makes metrics and series of the parts, and gathers the
+   run's warnings. Strings and enums go to `categories`, and `counters` notes the dictionaries whose
+   missing keys are zeros.
 3. At the end of the run, the tables are put together. `agent_tables` builds those of collectors and
    agents, from the notes that `collections_log` and `collected_agents` have taken. `kept_tables`
    finds those in other values and applies the limits, and `columns` encodes them. `kept_data` makes
@@ -37,6 +38,6 @@ has the metrics `wait.mean` = 2 and `queue` = 3, the series `queue`, and the cat
 
 Checkpoints hold objects of several classes here, such as `Report`, `Collector` and `Members`, so
 their names and attributes are a stored format (see `checkpoints/pickling.py`). The plain script of
-a run gets copies of functions from `text`, `tables`, `cell_rules`, `units` and `report`, with their
+a run gets copies of functions from `text`, `tables`, `cell_rules`, `units` and `leaves`, with their
 comments (`user_models/script/assembly.py`).
 """

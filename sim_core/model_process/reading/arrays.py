@@ -20,7 +20,7 @@ from numbers import Integral, Real
 from typing import IO, Any, NamedTuple
 
 from .categories import name_of
-from .report import dimensions_of
+from .leaves import dimensions_of
 
 MAGIC = b"\x93NUMPY\x01\x00"
 ALIGNMENT = 64

@@ -28,16 +28,8 @@ from .agent_tables import Block, Members
 from .collections_log import Reader
 from .collectors import undisturbed
 from .kept_tables import Table, tables_in
-from .report import (
-    MAX_DEPTH,
-    MAX_NESTED,
-    Report,
-    attribute_of,
-    dimensions_of,
-    listed,
-    number_of,
-    summarise,
-)
+from .leaves import MAX_DEPTH, MAX_NESTED, attribute_of, dimensions_of, number_of, summarise
+from .report import Report, listed
 
 BOOKKEEPING = {"running", "steps", "time", "current_id", "agent_id_counter", "seed"}
 """Attributes that Mesa gives every model."""

@@ -35,8 +35,9 @@ from typing import Any
 from ..generators import state_of
 from ..protocol import Unusable, Values, doubt
 from .collections_log import NOTES, notes_of
+from .leaves import attribute_of, summarise
 from .mesa_names import hides_own_step, step_is_hidden
-from .report import Report, attribute_of, summarise
+from .report import Report
 
 WITHOUT_ATTRIBUTES = frozenset((bool, int, float, str, type(None), list, tuple, dict, set))
 NOT_FIRST = doubt(

@@ -22,7 +22,7 @@ from itertools import islice
 from textwrap import indent
 from typing import Any
 
-from .report import attribute_of, dimensions_of, number_of
+from .leaves import attribute_of, dimensions_of, number_of
 
 MAX_VISITED = 200
 ADVICE = """\

@@ -28,7 +28,8 @@ from ..protocol import KEEP_KEY, MAX_TABLE_BYTES, Unusable, Values
 from .arrays import Array, array_of, is_grid
 from .columns import as_text, fits_a_column, in_order
 from .kept_tables import Table, add, encoded, room_in
-from .report import MAX_SERIES, Column, Report, dimensions_of, fields_of, listed
+from .leaves import MAX_SERIES, Column, dimensions_of, fields_of
+from .report import Report, listed
 
 
 def keep_data(report: Report, metrics: Values, request: Request) -> Response:

@@ -8,7 +8,8 @@ from typing import Any, NamedTuple
 
 from ..protocol import MAX_TABLE_BYTES, Values, doubt
 from .columns import Encoder, as_text
-from .report import MAX_DEPTH, MAX_NESTED, Report, fields_of
+from .leaves import MAX_DEPTH, MAX_NESTED, fields_of
+from .report import Report
 
 MAX_TABLES = 50
 MAX_COLUMNS = 2_000

@@ -7,8 +7,9 @@ from typing import Any
 
 from ..protocol import Values, doubt
 from .kept_tables import Table, tables_in
+from .leaves import summarise
 from .mesa_names import private
-from .report import Report, summarise
+from .report import Report
 
 
 def recorder_of(model: Any) -> Any:

@@ -23,8 +23,9 @@ from .attributes import all_attributes, named_attributes
 from .collections_log import clock_of
 from .collectors import collectors_of, newest
 from .kept_tables import Table, keep, tables_in
+from .leaves import MAX_SERIES, attribute_of, dimensions_of, is_plain_dict
 from .mesa_names import expect_records
-from .report import MAX_SERIES, Report, attribute_of, dimensions_of, is_plain_dict
+from .report import Report
 
 NO_STEP = (
     "has taken no step. To have it stepped, set simulation.steps, or name its class in --model. "

@@ -32,7 +32,8 @@ from .cell_rules import (
     plain_number,
     possible_signs,
 )
-from .report import MAX_NESTED, Report, is_label
+from .leaves import MAX_NESTED, is_label
+from .report import Report
 from .units import NUMBER, returned_quantity
 
 MISSING = ("", "NA", "N/A", "n/a", "null", "None")

@@ -34,8 +34,9 @@ from ..ending import flush_files
 from ..protocol import MAX_TEXT_BYTES, PARQUET_SUFFIXES, Unusable, Values, doubt
 from ..system.descriptors import read_at
 from .kept_tables import Table, keep, tables_in
+from .leaves import MAX_NESTED
 from .parquet import parquet_columns, parquet_table
-from .report import MAX_NESTED, OUTPUT_CUT, Report
+from .report import OUTPUT_CUT, Report
 from .tables import IS_NUMBER, blank_separated, csv_columns, csv_table, numbers_in
 from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
 

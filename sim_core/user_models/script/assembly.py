@@ -36,8 +36,8 @@ from quorumlab.sim_core.model_process.calling import (
 )
 from quorumlab.sim_core.model_process.reading import (
     cell_rules,
+    leaves,
     parquet,
-    report,
     tables,
     text,
     units,
@@ -67,7 +67,7 @@ MODULES = (
     tables,
     parquet,
     text,
-    report,
+    leaves,
     protocol,
     intervention,
     lazy_annotations,

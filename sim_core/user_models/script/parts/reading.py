@@ -19,7 +19,7 @@ from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import Any
 
-from quorumlab.sim_core.model_process.reading.report import is_counter
+from quorumlab.sim_core.model_process.reading.leaves import is_counter
 from quorumlab.sim_core.model_process.reading.text import (
     parse_file,
     parse_printed,
