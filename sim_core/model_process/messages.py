@@ -112,9 +112,7 @@ class Response(TypedDict, total=False):
     last_collected: Values
     records: Values  # tables, see `reading.columns`
     tables: dict[str, str]  # CSV files
-    empty_lists: list[str]
-    empty_dictionaries: list[str]
-    empty_tables: list[str]
+    shapes: Values  # empty lists and the like, see `Report._shapes`
     arrays: Values  # the `file` and `shape` of each; for these two, see `reading.kept_data`
     data_bytes: dict[str, int]
     mesa_seed: int | None

@@ -287,7 +287,7 @@ class PythonModel:
                     "done": True,
                     "found": dict.fromkeys(last["metrics"]),
                     "records": last.get("records", {}),
-                    "empty_tables": last.get("empty_tables", []),
+                    "shapes": last.get("shapes", {}),
                     "data_bytes": last.get("data_bytes", {}),
                 }
                 return

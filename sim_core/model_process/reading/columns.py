@@ -131,7 +131,10 @@ class Encoder:
             zones = set(map(_zone_of, values)) if kind == "time" else {None}
             if None in zones and len(zones) > 1:
                 return self._of_texts(values, is_made=True)
-            numbers = self._packed(array("q", map(_microseconds, values)))
+            try:
+                numbers = self._packed(array("q", map(_microseconds, values)))
+            except OverflowError:  # such as timedelta.max
+                return self._of_texts(values, is_made=True)
             return {
                 "type": kind,
                 "values": numbers,

@@ -62,6 +62,12 @@ class Lacking(NamedTuple):
     """Whether a missing key stands for an empty list."""
 
 
+class Keys(NamedTuple):
+    """The keys of a dictionary that cannot be read back from the names of its metrics, such as tuples."""
+
+    by_name: Values
+
+
 def is_counter(value: Any) -> bool:
     """Return whether a value is a dictionary of counts, in which a missing key means 0."""
     if not _has_type_of_counter(value):
@@ -143,7 +149,7 @@ def leaves_of(value: Any, path: tuple[str, ...]) -> Leaves:
     """Yield each part's path with a number, a list of numbers, or `Other` if it is neither.
 
     Before that, a category also yields its name, and a `Summary` yields itself. A counter yields
-    `Counted` after its parts, and a dictionary may yield `Lacking` before them.
+    `Counted` after its parts, and a dictionary may yield `Lacking` and `Keys` before them.
     """
     number = _reported_number(value)
     category = name_of(value) if number is None or isinstance(value, Enum) else None
@@ -177,6 +183,8 @@ def leaves_of(value: Any, path: tuple[str, ...]) -> Leaves:
         gives_lists = isinstance(value, defaultdict) and value.default_factory is list
         if gives_lists or not value:
             yield path, Lacking(not value, gives_lists)
+    if path and items is None and not all(_is_plain_key(key) for key, _ in fields):
+        yield path, Keys({_name_of_key(key): key for key, _ in fields})
     leaves = _leaves_of_fields(fields, path)
     if all(map(_has_type_of_counter, items or [value])):
         has_only_counts = all(map(is_counter, items or [value]))
@@ -198,8 +206,17 @@ def _leaves_of_fields(fields: list[tuple[Any, Any]], path: tuple[str, ...]) -> L
     for key, part in fields:
         # Stored hashes cover the name of a number at the top level: its key as Python prints it.
         is_nested = isinstance(key, tuple) and (bool(path) or number_of(part) is None)
-        name = ".".join(map(str, key)) if is_nested else str(key)
-        yield from leaves_of(part, (*path, name))
+        yield from leaves_of(part, (*path, _name_of_key(key) if is_nested else str(key)))
+
+
+def _name_of_key(key: Any) -> str:
+    return ".".join(map(str, key)) if isinstance(key, tuple) else str(key)
+
+
+def _is_plain_key(key: Any) -> bool:
+    if isinstance(key, Enum) or type(key).__name__ == "timedelta64":  # an integer to NumPy
+        return False
+    return isinstance(key, (str, Real))
 
 
 def _is_tally(value: Any) -> bool:

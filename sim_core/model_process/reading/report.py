@@ -20,8 +20,9 @@ from typing import Any
 from ..messages import Response
 from ..protocol import MAX_LISTED, MAX_TEXT_BYTES, Unusable, Values, doubt
 from .categories import StateCounts
+from .columns import Encoder
 from .counters import Counters
-from .leaves import Counted, Lacking, Other, Summary, is_plain_dict, leaves_of
+from .leaves import Counted, Keys, Lacking, Other, Summary, is_plain_dict, leaves_of
 from .units import Quantity, common_factors, scaled
 
 OUTPUT_CUT = doubt(
@@ -63,6 +64,8 @@ class Report:
         """The series without an item, and each `defaultdict(list)`. "" is the result as a whole."""
         self.empty_dictionaries: set[str] = set()
         """As of the present step. Other runs may have a table in their place."""
+        self.keys: dict[str, Values] = {}
+        """The `Keys` of the present step's dictionaries, for the same reason."""
         self.units: dict[str, str] = {}
         """The unit of each metric that was read from text, or "" if it had none."""
         self.categories: dict[str, str] = {}
@@ -74,7 +77,10 @@ class Report:
         """The step that is being read, counted from 0. None at the end, and after a call."""
 
     def __getstate__(self) -> Values:
-        return vars(self) | {"data": {}}  # a resumed run repeats a step, which gives them again
+        return vars(self) | {
+            "data": {},
+            "keys": {},
+        }  # a resumed run repeats a step, which gives them
 
     def __setstate__(self, state: Values) -> None:
         vars(self).update(vars(Report()), **state)  # an older checkpoint has fewer attributes
@@ -88,6 +94,7 @@ class Report:
         self.categories = {}
         self.data = {}
         self.empty_dictionaries = set()
+        self.keys = {}
         if self.counts is not None:
             self.counts.present = {}
 
@@ -116,7 +123,7 @@ class Report:
         metrics = {}
         for path, found in leaves_of(value, ()) if value is not None else ():
             name = ".".join(path) or "result"
-            if name in metrics and not isinstance(found, (Counted, Lacking)):
+            if name in metrics and not isinstance(found, (Counted, Keys, Lacking)):
                 raise Unusable(f"the model reports two metrics named {name!r}: rename one")
             if isinstance(found, float):
                 metrics[name] = self._in_first_unit(name, found)
@@ -130,6 +137,8 @@ class Report:
             elif isinstance(found, Summary):
                 if self.counts is not None:
                     self.counts.note(name, found.counts)
+            elif isinstance(found, Keys):
+                self.keys[name] = found.by_name
             elif isinstance(found, Lacking):
                 self._note_lacking(".".join(path), found, has_series=has_series)
             elif isinstance(found, list) and has_series:
@@ -218,11 +227,21 @@ class Report:
             extras["states"] = states
         if counters := self.counters.found():
             extras["counters"] = counters
-        if self.empty_tables:
-            extras["empty_tables"] = self.empty_tables
-        if self.empty_lists:
-            extras["empty_lists"] = sorted(self.empty_lists)
-        if self.empty_dictionaries:
-            extras["empty_dictionaries"] = sorted(self.empty_dictionaries)
+        if shapes := self._shapes():
+            extras["shapes"] = shapes
         units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
         return {"done": True, "metrics": metrics, "units": units, **extras}
+
+    def _shapes(self) -> Values:
+        """Return what the metrics do not show of lists and dictionaries, as details of the run."""
+        keys = {
+            name: {"names": list(by_name), "column": Encoder().encode(list(by_name.values()))}
+            for name, by_name in self.keys.items()
+        }
+        shapes = {
+            "empty_tables": self.empty_tables,
+            "empty_lists": sorted(self.empty_lists),
+            "empty_dictionaries": sorted(self.empty_dictionaries),
+            "dictionary_keys": keys,
+        }
+        return {kind: names for kind, names in shapes.items() if names}

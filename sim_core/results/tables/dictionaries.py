@@ -9,7 +9,7 @@ has. In the other runs, `RunTables` makes the rows from the metrics that are not
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -20,6 +20,7 @@ from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.records.state_counts import COUNTERS
 from quorumlab.sim_core.runs.records.stored import (
     EMPTY_DICTIONARIES,
+    KEYS,
     SMALL,
     descriptions,
     is_in_empty_list,
@@ -66,7 +67,7 @@ def _small_forms(records: Sequence[RunRecord]) -> Iterator[tuple[str, set[str]]]
 def _with_entries(
     workspace: Path, records: list[RunRecord], table: str, names: set[str]
 ) -> list[RunRecord]:
-    from quorumlab.sim_core.results.tables.entries import can_be_split, has_plain_entries
+    from quorumlab.sim_core.results.tables.entries import has_numbers, noted_keys
     from quorumlab.sim_core.results.tables.run_tables import RunTables  # imports pandas
 
     tables = RunTables(workspace, records, table)
@@ -75,39 +76,44 @@ def _with_entries(
     is_counter = any(table in run.details.get(COUNTERS, ()) for run in records)
     columns = MetricColumns()
     updated = {}
-    lengths = set[int]()
+    noted = dict[Any, str]()
+    for run in (run for run in tables.lacking if table in run.details.get(KEYS, ())):
+        metrics, keys = noted_keys(run, table)
+        noted |= zip(map(_hashable, keys.to_pylist()), metrics, strict=True)
     for part in tables.parts:
         run = part.run
         rows = tables.read(part, ["key", "value"]).to_pylist()
-        lengths.update(len(row["key"]) for row in rows if isinstance(row["key"], list))
         entries = {
             name: float(row["value"])
             for row in rows
             if isinstance(row["value"], int | float)
-            for name in names.intersection(f"{table}.{each}" for each in _spellings(row["key"]))
+            for name in names.intersection(_names_of(table, row["key"], noted))
         }
         counters = run.details.get(COUNTERS, {})
         counter = counters.get(table, {"names": [], "steps": []}) | {"at_end": True}
         note = {COUNTERS: counters | {table: counter}} if is_counter else {}
-        metrics = columns.add({**run.metrics, **entries})
-        updated[run.number] = replace(run, metrics=metrics, details=run.details | note)
-    for run in tables.lacking if has_plain_entries(tables.schema) else ():
+        whole = columns.add({**run.metrics, **entries})
+        updated[run.number] = replace(run, metrics=whole, details=run.details | note)
+    for run in tables.lacking if has_numbers(tables.schema) else ():
         own = [name for name in run.metrics if name in names]
-        keys = (name.removeprefix(f"{table}.") for name in own)
-        has_dictionary = own or table in run.details.get(COUNTERS, ())
-        if has_dictionary and can_be_split(keys, tables.schema, lengths):
+        if own or table in run.details.get(COUNTERS, ()):
             small = run.details.get(SMALL, {}) | {table: own}
             updated[run.number] = replace(run, details=run.details | {SMALL: small})
     return [updated.get(run.number, run) for run in records]
 
 
-def _spellings(key: Any) -> list[str]:
-    """Return how a key of the table may be written in the name of a metric.
+def _names_of(table: str, key: Any, noted: Mapping[Any, str]) -> list[str]:
+    """Return the names that a key of the table may have as a metric.
 
-    >>> _spellings("flu"), _spellings([1, 2]), _spellings(2.0)
-    (['flu'], ['1.2'], ['2.0', '2'])
+    >>> _names_of("d", "flu", {}), _names_of("d", [1.0], {(1,): "d.1"}), _names_of("d", 2.0, {})
+    (['d.flu'], ['d.1'], ['d.2.0', 'd.2'])
     """
-    if isinstance(key, list):
-        return [".".join(map(str, key))]
+    if name := noted.get(_hashable(key)):
+        return [name]
     is_whole = isinstance(key, float) and key.is_integer()  # a column has one type for all keys
-    return [str(key), str(int(key))] if is_whole else [str(key)]
+    return [f"{table}.{each}" for each in ((key, int(key)) if is_whole else (key,))]
+
+
+def _hashable(key: Any) -> Any:
+    parts = list(key.values()) if isinstance(key, dict) else key
+    return tuple(map(_hashable, parts)) if isinstance(parts, list) else parts

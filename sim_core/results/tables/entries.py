@@ -1,57 +1,49 @@
-"""Make the rows of `key` and `value` for a run whose dictionary was small, and gave metrics instead."""
+"""Make the rows of `key` and `value` for a run whose dictionary was small, and gave metrics instead.
+
+A key that is a number or a string is read from the metric's name. A run notes all other keys, such as
+tuples, in its details: the `names` that they have in its metrics, and the `column` of their values.
+"""
 
 from __future__ import annotations
-
-from collections.abc import Collection, Iterable
 
 import pyarrow as pa
 
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.records.stored import SMALL
+from quorumlab.sim_core.runs.records.arrow import decoded
+from quorumlab.sim_core.runs.records.stored import KEYS, SMALL
 
 
-def has_plain_entries(schema: pa.Schema) -> bool:
-    """Return whether the values are numbers, and keys of this type can be read from the names of metrics."""
-    key = schema.field("key").type
-    value = schema.field("value").type
-    if not (
-        pa.types.is_integer(value) or pa.types.is_floating(value) or pa.types.is_boolean(value)
-    ):
-        return False
-    if pa.types.is_list(key):
-        return bool(pa.types.is_integer(key.value_type) or pa.types.is_string(key.value_type))
-    return not (pa.types.is_nested(key) or pa.types.is_duration(key))
+def has_numbers(schema: pa.Schema) -> bool:
+    """Return whether the values of a dictionary's table are those that metrics can hold."""
+    kind = schema.field("value").type
+    return bool(
+        pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_boolean(kind)
+    )
 
 
-def can_be_split(keys: Iterable[str], like: pa.Schema, lengths: Collection[int]) -> bool:
-    """Return whether dots only separate the items of tuples, and are not part of a string in one.
-
-    Args:
-        keys: The keys as the names of metrics have them.
-        like: The schema of the other runs' tables.
-        lengths: The lengths of the tuples in those tables.
-    """
-    kind = like.field("key").type
-    if not (pa.types.is_list(kind) and pa.types.is_string(kind.value_type)):
-        return True
-    return len(lengths) == 1 and all(key.count(".") + 1 in lengths for key in keys)
+def noted_keys(run: RunRecord, name: str) -> tuple[list[str], pa.Array]:
+    """Return the metrics of a run's dictionary whose keys it has noted, and those keys."""
+    noted = run.details[KEYS][name]
+    return [f"{name}.{each}" for each in noted["names"]], decoded(noted["column"])
 
 
 def entries_of(run: RunRecord, name: str, like: pa.Schema) -> pa.Table:
     """Return a run's small dictionary as a table, with the other runs' types where they fit."""
-    metrics = run.details[SMALL][name]
-    keys = [metric.removeprefix(f"{name}.") for metric in metrics]
-    has_tuples = pa.types.is_list(like.field("key").type)
-    columns = {
-        "replicate": pa.array([run.replicate] * len(keys)),
-        "key": pa.array([key.split(".") for key in keys] if has_tuples else keys),
-        "value": pa.array([run.metrics[metric] for metric in metrics]),
-    }
-    return pa.table({name: _as(column, like.field(name).type) for name, column in columns.items()})
+    if name in run.details.get(KEYS, ()):
+        metrics, keys = noted_keys(run, name)
+    else:
+        metrics = run.details[SMALL][name]
+        names = [metric.removeprefix(f"{name}.") for metric in metrics]
+        keys = _as(pa.array(names), like.field("key").type)
+    values = pa.array([run.metrics.get(metric) for metric in metrics])
+    replicates = pa.array([run.replicate] * len(metrics), like.field("replicate").type)
+    return pa.table(
+        {"replicate": replicates, "key": keys, "value": _as(values, like.field("value").type)}
+    )
 
 
 def _as(column: pa.Array, kind: pa.DataType) -> pa.Array:
     try:
         return column.cast(kind)
-    except pa.ArrowInvalid:  # such as 0.5 among integers; `common_schema` finds a type for both
-        return column
+    except pa.ArrowInvalid, pa.ArrowNotImplementedError:
+        return column  # such as 0.5 among integers; `common_schema` finds a type for both

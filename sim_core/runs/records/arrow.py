@@ -34,7 +34,7 @@ def table_of(columns: Mapping[str, Any], replicate: int) -> pa.Table:
     The replicate is the same in every experiment with that run.
     """
     arrays = {
-        PREFIX + name if name in OF_THE_RUN else name: _array(column)
+        PREFIX + name if name in OF_THE_RUN else name: decoded(column)
         for name, column in columns.items()
     }
     n_rows = len(next(iter(arrays.values())))
@@ -66,21 +66,22 @@ def _places(parts: list[list[int]]) -> pa.Array:
     return _from_bytes(np.arange(len(shifts)) + shifts, pa.int64())
 
 
-def _array(column: Mapping[str, Any]) -> pa.Array:
+def decoded(column: Mapping[str, Any]) -> pa.Array:
+    """Return a column that `model_process/reading/columns.py` has encoded."""
     kind = column["type"]
     if kind == "null":
         return pa.nulls(column["n"])
     if kind == "repeated":
-        return _array(column["items"]).take(_places(column["parts"]))
+        return decoded(column["items"]).take(_places(column["parts"]))
     if kind == "list":
         lengths = np.frombuffer(base64.b64decode(column["lengths"]), np.int64)
-        items = _array(column["items"])
+        items = decoded(column["items"])
         array = pa.Array.from_buffers(
             pa.list_(items.type), len(lengths), [None, _offsets(lengths)], children=[items]
         )
     elif kind == "record":
         fields = column["fields"]
-        array = pa.StructArray.from_arrays(list(map(_array, fields.values())), list(fields))
+        array = pa.StructArray.from_arrays(list(map(decoded, fields.values())), list(fields))
     elif "sent_as" in column:
         narrow = np.frombuffer(base64.b64decode(column["values"]), column["sent_as"])
         array = _from_bytes(narrow.astype(np.int64), pa.int64())

@@ -31,6 +31,7 @@ from collections.abc import Callable, Generator, Iterator
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
+from typing import cast
 
 import numpy as np
 
@@ -392,12 +393,7 @@ class ExternalRun(SeparateProcess):
             details["last_collected"] = {
                 stored_name(name): value for name, value in earlier.items()
             }
-        if "empty_lists" in done:
-            details["empty_lists"] = done["empty_lists"]
-        if "empty_dictionaries" in done:
-            details["empty_dictionaries"] = done["empty_dictionaries"]
-        if "empty_tables" in done:
-            details["empty_tables"] = done["empty_tables"]
+        details |= cast("Details", done.get("shapes", {}))
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
         if self._loaded.cannot_resume is not None:
             warnings.append(replace(CANNOT_RESUME, subjects=(self._loaded.cannot_resume,)))

@@ -1,6 +1,7 @@
 """Runs keep their arrays and large dictionaries, and `collect.every` paces what is read from a model."""
 
 import zipfile
+from datetime import timedelta
 
 import numpy as np
 import pytest
@@ -31,7 +32,9 @@ def trips(seed=0):
     return {
         "routes": {(f"s{i}", "end"): i for i in range(seed)},
         "dotted": {(f"St. {i}", "end"): i for i in range(seed)},
-        "delays": {timedelta(minutes=i): i for i in range(seed)},
+        "delays": {timedelta(minutes=i - 1): i for i in range(seed)},
+        "places": {(i / 2, 1): i for i in range(seed)},
+        "links": {((i, 0), (i, 1)): i for i in range(seed)},
     }
 
 def field(n=3, seed=0):
@@ -118,15 +121,33 @@ def test_table_of_a_dictionary_has_the_runs_where_it_is_small():
     ]
 
 
-def test_table_of_a_dictionary_has_small_runs_only_with_their_true_keys():
-    seeds = ("experiment.seeds=[2,201]", "experiment.replicates=2", "check_seed=false")
-    ran("--model", "m.py:trips", *seeds, "output.tables=true", name="trips")
+def test_small_and_large_dictionaries_agree_whatever_their_keys():
+    seeds = ("experiment.seeds=[3,201]", "experiment.replicates=2", "check_seed=false")
+    ran(
+        "--model",
+        "m.py:trips",
+        *seeds,
+        "outcomes.total=sum(places.value)",
+        "output.tables=true",
+        name="trips",
+    )
     results = quorumlab.load("trips")
-    routes = results.table("routes")
-    assert list(map(tuple, routes["key"])) == [(f"s{i}", "end") for n in (2, 201) for i in range(n)]
-    for name in ("dotted", "delays"):
-        with pytest.warns(UserWarning, match=f"no table {name}"):
-            assert len(results.table(name)) == 201
+    numbers = [*range(3), *range(201)]
+    keys = {
+        "routes": [[f"s{i}", "end"] for i in numbers],
+        "dotted": [[f"St. {i}", "end"] for i in numbers],
+        "delays": [timedelta(minutes=i - 1) for i in numbers],
+        "places": [[i / 2, 1] for i in numbers],
+        "links": [[[i, 0], [i, 1]] for i in numbers],
+    }
+    for name, expected in keys.items():
+        table = results.table(name)
+        np.testing.assert_array_equal(table["key"].tolist(), expected)
+        assert table["value"].tolist() == numbers
+    runs = results.to_frame()
+    assert runs["total"].tolist() == [3, 200 * 201 / 2]
+    for third in ("dotted.St. 2.end", "delays.0:01:00", "places.1.0.1", "links.(2, 0).(2, 1)"):
+        assert runs[third].tolist() == [2, 2]
 
 
 def test_run_may_return_only_an_array():

@@ -100,6 +100,7 @@ def test_usual_values_of_models(values, expected):
     [
         ([1, "none", None], ["1", "none", None]),
         ([2**70], [str(2**70)]),
+        ([timedelta.max], ["999999999 days, 23:59:59.999999"]),
         ([object()], ["<object object>"]),
         ([1j, date(2020, 3, 1)], ["1j", "2020-03-01"]),
         ([0, np.arange(2_000)], ["0", str(list(range(2_000)))]),
