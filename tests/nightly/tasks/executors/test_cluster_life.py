@@ -89,7 +89,7 @@ def test_only_a_node_on_this_machine_has_the_commands_environment(project, monke
         cluster.add_node(hidden=far.folder)
         refused = far.sweep(2, 0, ON_CLUSTER)  # without the variable, the runs would differ
         said = "".join(refused.communicate(timeout=PATIENCE_SECONDS))
-        assert (refused.returncode, "$OF_COMMAND" in said, SECRET in said) == (1, True, False), said
+        assert (refused.returncode, "$OF_COMMAND" in said, SECRET in said) == (3, True, False), said
         assert files_with(SECRET, cluster.folder) == []
 
 
