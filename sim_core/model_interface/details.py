@@ -39,6 +39,7 @@ class Details(TypedDict, total=False):
     empty_lists: list[str]
     empty_dictionaries: list[str]
     empty_tables: list[str]
+    table_columns: list[str]  # see `runs.records.stored.TABLE_COLUMNS`
     dictionary_keys: dict[str, Any]  # see `results.tables.entries`
     tables_of_conditions: dict[str, Any]  # see `runs.records.conditions`
     # Of the one run that is checked

@@ -42,12 +42,13 @@ from quorumlab.sim_core.results.records.record import (
 from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.results.series.stored_series import with_courses
-from quorumlab.sim_core.results.tables.conditions import without_conditions
+from quorumlab.sim_core.results.tables.conditions import without_conditions, without_metrics
 from quorumlab.sim_core.results.tables.dictionaries import with_large_dictionaries
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.records.stored import table_columns
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.design import ComparisonConfig
 from quorumlab.sim_core.settings.experiment import validated
@@ -144,6 +145,8 @@ def run_records(
         part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
         counts = ledger.row_counts({row.id: row.timed_steps for row in part})
         records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
+    if columns := table_columns(run.details for run in records):
+        records = without_metrics(records, columns)
     records = with_large_dictionaries(ledger.workspace, records)
     records = _with_tables_read(ledger, experiment, with_all_states(records))
     # A cost may have outcomes as its parts, and later outcomes may use the cost.

@@ -281,6 +281,7 @@ class Stepper:
     def _name_unread(self, metrics: Values) -> None:
         with undisturbed(self.model):
             unread = unread_attributes(self.model, self.parameters, metrics)
+        unread = [name for name in unread if name not in self.attributes]
         if unread:
             text = "The model reports no metrics, so its numeric attributes are used. Left out: {subjects}"
             advice = (
@@ -334,7 +335,8 @@ class Stepper:
         named = named_attributes(self.model, lost)
         grids = {} if self.is_earlier else {k: v for k, v in named.items() if is_grid(v)}
         self.report.data.update(grids)
-        yield from attributes_as_tables({k: v for k, v in named.items() if k not in grids})
+        others = {k: v for k, v in named.items() if k not in grids}
+        yield from attributes_as_tables(others, is_earlier=self.is_earlier)
         if not collectors and (recorder := recorder_of(self.model)):
             yield from recorded_tables(recorder, self.model, self._recorded_types())
 

@@ -127,13 +127,18 @@ def agents_in_arrays(values: Values, earlier: Sequence[str]) -> Block | None:
     return Block(list(range(n)), [None] * n, columns)
 
 
-def attributes_as_tables(values: Values) -> Iterator[tuple[str, Table]]:
-    """Yield the attributes that are tables, and the other lists as one row."""
+def attributes_as_tables(values: Values, *, is_earlier: bool) -> Iterator[tuple[str, Table]]:
+    """Yield the attributes that are tables, and the other lists as one row.
+
+    An empty list is both, since other runs may have records or numbers in it. Up to 0.8.0 it was a table.
+    """
     cells = {}
     for name, value in values.items():
-        if tables := list(tables_in(value, (name,))):
-            yield from tables
-        elif isinstance(value, (list, tuple)) or dimensions_of(value):
+        tables = list(tables_in(value, (name,)))
+        yield from tables
+        is_list = isinstance(value, (list, tuple))
+        is_cell = not tables or (is_list and not value and not is_earlier)
+        if is_cell and (is_list or dimensions_of(value)):
             cells[name] = [value]
     if cells:
         yield "attributes", Table(cells)

@@ -27,7 +27,7 @@ from ..messages import Request, Response
 from ..protocol import KEEP_KEY, MAX_TABLE_BYTES, Unusable, Values
 from .arrays import Array, array_of, is_grid
 from .columns import as_text, fits_a_column, in_order
-from .kept_tables import Table, add, encoded, room_in
+from .kept_tables import Table, add, encoded, keep, room_in, tables_in
 from .leaves import MAX_SERIES, Column, dimensions_of, fields_of
 from .report import Report, listed
 
@@ -38,6 +38,9 @@ def keep_data(report: Report, metrics: Values, request: Request) -> Response:
     Raises:
         Unusable: `collect.keep` has an unknown name, a table is too large, or the disk is full.
     """
+    for name, frame in report.frames.items():
+        if name not in report.records:
+            keep(report, tables_in(frame, (name,)))
     if not report.data:
         return {}
     found = {

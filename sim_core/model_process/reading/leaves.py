@@ -55,7 +55,7 @@ class Counted(NamedTuple):
 
 
 class Lacking(NamedTuple):
-    """What a dictionary says about the keys that only other runs have."""
+    """What a dictionary or data frame says about the keys that only other runs have."""
 
     is_empty: bool
     gives_lists: bool
@@ -66,6 +66,16 @@ class Keys(NamedTuple):
     """The keys of a dictionary that cannot be read back from the names of its metrics, such as tuples."""
 
     by_name: Values
+
+
+class Frame(NamedTuple):
+    """A data frame. With one row it gives numbers, and otherwise lists."""
+
+    value: Any
+
+    def column_names(self) -> Iterator[str]:
+        """Yield the names that its columns have as metrics."""
+        return map(_name_of_key, attribute_of(self.value, "column_names", self.value.columns))
 
 
 def is_counter(value: Any) -> bool:
@@ -150,6 +160,7 @@ def leaves_of(value: Any, path: tuple[str, ...]) -> Leaves:
 
     Before that, a category also yields its name, and a `Summary` yields itself. A counter yields
     `Counted` after its parts, and a dictionary may yield `Lacking` and `Keys` before them.
+    A data frame yields `Frame` first.
     """
     number = _reported_number(value)
     category = name_of(value) if number is None or isinstance(value, Enum) else None
@@ -179,10 +190,15 @@ def leaves_of(value: Any, path: tuple[str, ...]) -> Leaves:
     if fields is None or (path and len(fields) > MAX_NESTED):
         yield path, Other(value)
         return
+    is_frame = hasattr(type(value), "columns") and dimensions_of(value) == 2
+    if is_frame and path and fields:
+        yield path, Frame(value)
     if isinstance(value, dict) and type(value) is not Summary:
         gives_lists = isinstance(value, defaultdict) and value.default_factory is list
         if gives_lists or not value:
             yield path, Lacking(not value, gives_lists)
+    elif is_frame and not fields:  # made from no records
+        yield path, Lacking(is_empty=True, gives_lists=True)
     if path and items is None and not all(_is_plain_key(key) for key, _ in fields):
         yield path, Keys({_name_of_key(key): key for key, _ in fields})
     leaves = _leaves_of_fields(fields, path)

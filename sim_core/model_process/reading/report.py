@@ -22,7 +22,7 @@ from ..protocol import MAX_LISTED, MAX_TEXT_BYTES, Unusable, Values, doubt
 from .categories import StateCounts
 from .columns import Encoder
 from .counters import Counters
-from .leaves import Counted, Keys, Lacking, Other, Summary, is_plain_dict, leaves_of
+from .leaves import Counted, Frame, Keys, Lacking, Other, Summary, is_plain_dict, leaves_of
 from .units import Quantity, common_factors, scaled
 
 OUTPUT_CUT = doubt(
@@ -61,11 +61,15 @@ class Report:
         self.empty_tables: list[str] = []
         """Those without columns, such as an empty list that has records in other runs."""
         self.empty_lists: set[str] = set()
-        """The series without an item, and each `defaultdict(list)`. "" is the result as a whole."""
+        """The series without an item, and what has `Lacking.gives_lists`. "" is the result as a whole."""
         self.empty_dictionaries: set[str] = set()
         """As of the present step. Other runs may have a table in their place."""
         self.keys: dict[str, Values] = {}
         """The `Keys` of the present step's dictionaries, for the same reason."""
+        self.frames: Values = {}
+        """The data frames of a stepped model, as of the present step. They are kept as tables."""
+        self.table_columns: set[str] = set()
+        """The columns of those that have had several rows. With one row, they looked like metrics."""
         self.units: dict[str, str] = {}
         """The unit of each metric that was read from text, or "" if it had none."""
         self.categories: dict[str, str] = {}
@@ -77,10 +81,8 @@ class Report:
         """The step that is being read, counted from 0. None at the end, and after a call."""
 
     def __getstate__(self) -> Values:
-        return vars(self) | {
-            "data": {},
-            "keys": {},
-        }  # a resumed run repeats a step, which gives them
+        # A resumed run repeats a step, which gives these again.
+        return vars(self) | {"data": {}, "keys": {}, "frames": {}}
 
     def __setstate__(self, state: Values) -> None:
         vars(self).update(vars(Report()), **state)  # an older checkpoint has fewer attributes
@@ -95,6 +97,7 @@ class Report:
         self.data = {}
         self.empty_dictionaries = set()
         self.keys = {}
+        self.frames = {}
         if self.counts is not None:
             self.counts.present = {}
 
@@ -123,7 +126,7 @@ class Report:
         metrics = {}
         for path, found in leaves_of(value, ()) if value is not None else ():
             name = ".".join(path) or "result"
-            if name in metrics and not isinstance(found, (Counted, Keys, Lacking)):
+            if name in metrics and not isinstance(found, (Counted, Frame, Keys, Lacking)):
                 raise Unusable(f"the model reports two metrics named {name!r}: rename one")
             if isinstance(found, float):
                 metrics[name] = self._in_first_unit(name, found)
@@ -137,6 +140,9 @@ class Report:
             elif isinstance(found, Summary):
                 if self.counts is not None:
                     self.counts.note(name, found.counts)
+            elif isinstance(found, Frame):
+                if has_data and not has_series:
+                    self._note_frame(name, found)
             elif isinstance(found, Keys):
                 self.keys[name] = found.by_name
             elif isinstance(found, Lacking):
@@ -163,6 +169,11 @@ class Report:
         kept = [f".{k}." for table, each in self.records.items() for k in (table, *each["columns"])]
         kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
         return any(each in f".{name}." for each in kept)
+
+    def _note_frame(self, name: str, frame: Frame) -> None:
+        self.frames[name] = frame.value
+        if len(frame.value) > 1:
+            self.table_columns.update(f"{name}.{column}" for column in frame.column_names())
 
     def _note_lacking(self, name: str, found: Lacking, *, has_series: bool) -> None:
         if found.is_empty and name:
@@ -243,5 +254,6 @@ class Report:
             "empty_lists": sorted(self.empty_lists),
             "empty_dictionaries": sorted(self.empty_dictionaries),
             "dictionary_keys": keys,
+            "table_columns": sorted(self.table_columns),
         }
         return {kind: names for kind, names in shapes.items() if names}

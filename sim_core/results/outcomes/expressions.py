@@ -186,7 +186,10 @@ def _evaluate(
             results[text] = None
             continue
         values = series.get(expression.series, np.empty(0))
-        if expression.function == "sum" and _has_no_items(record, expression.series):
+        if expression.function == "sum" and (
+            _has_no_items(record, expression.series)
+            or (len(values) and _ends_before(record, expression, max(len(values), length)))
+        ):
             results[text] = 0.0
             continue
         if expression.clock is not None:
@@ -219,6 +222,13 @@ def _has_no_items(run: RunRecord, series: str) -> bool:
     if series in run.details.get(EMPTY_LISTS, ()):
         return True
     return series not in run.metrics and is_in_empty_list(run.details, series)
+
+
+def _ends_before(run: RunRecord, expression: Expression, length: int) -> bool:
+    """Return whether a window such as `[100:]` has no step, in a run without a planned length."""
+    start, stop = expression.window or (None, None)
+    is_planned = run.horizon not in (1, OPEN)
+    return stop is None and not is_planned and length <= (start or 0)
 
 
 def _reach(expression: Expression, length: int) -> int:

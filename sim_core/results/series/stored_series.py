@@ -22,7 +22,7 @@ from quorumlab.sim_core.results.records.record import (
 )
 from quorumlab.sim_core.results.records.state_counts import count_names, with_zero_counts
 from quorumlab.sim_core.results.records.units import converted_series
-from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
+from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED, table_columns
 from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
@@ -98,7 +98,9 @@ def stored_series(
         names += sorted(count_names(records).difference(names))
     else:
         names = list(table.columns.drop(["run", "step"]))
-    hidden = frozenset() if with_columns else records[0].meanings.columns
+    hidden = table_columns(record.details for record in records)
+    if not with_columns:
+        hidden |= records[0].meanings.columns
     return under_own_names({name: name for name in names if name not in hidden}, taken=())
 
 

@@ -19,6 +19,7 @@ from quorumlab.sim_core.results.records.metric_columns import MetricColumns
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.records.state_counts import COUNTERS
 from quorumlab.sim_core.runs.records.stored import (
+    EMPTY,
     EMPTY_DICTIONARIES,
     KEYS,
     SMALL,
@@ -45,7 +46,8 @@ def may_need_larger_runs(name: str, records: Sequence[RunRecord]) -> bool:
     words = re.findall(r"[\w.]+", name)
     if any(is_in_empty_list(run.details, word) for run in records for word in words):
         return True
-    empty = {each for run in records for each in run.details.get(EMPTY_DICTIONARIES, ())}
+    kinds = (EMPTY, EMPTY_DICTIONARIES)
+    empty = {each for run in records for kind in kinds for each in run.details.get(kind, ())}
     if any(word.startswith(f"{each}.") for each in empty for word in words):
         return True
     tables = re.findall(r"([\w.]+)\.(?:key|value)\b", name)

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_interface.simulation import Metrics
@@ -138,6 +139,7 @@ class TableMetrics:
         if over_steps and not _has_history(table):
             return None
         kind = table.schema.field(column).type
+        kind = kind.value_type if _has_items(table, kind) else kind
         if function.function != "count" and not (is_number(kind) or pa.types.is_null(kind)):
             raise UserError(
                 f"{name}: the column {column} has no numbers. To count its values: "
@@ -356,6 +358,11 @@ class TableMetrics:
         return with_metrics(self._records, lambda run: values[run.number] if run.metrics else {})
 
 
+def _has_items(table: RunTables, kind: pa.DataType) -> bool:
+    """Return whether a column holds a list that `collect.attributes` names, in the table's only row."""
+    return table.name == "attributes" and bool(pa.types.is_list(kind))
+
+
 def _column(table: RunTables, name: str) -> str:
     """Return the column that a user means, or an empty string. The model's column is preferred."""
     return next(
@@ -402,6 +409,8 @@ def _collected_steps(with_rows: Any, last: float) -> Any:
 def _value(metric: TableMetric, rows: pa.Table, groups: Mapping[str, Any]) -> float | None:
     function = metric.function
     column = rows[metric.function.series]
+    if _has_items(metric.table, column.type):
+        column = pc.list_flatten(column)
     is_in = ~column.is_null(nan_is_null=True).to_numpy()
     for name, value in metric.where:
         is_in &= groups[name] == value

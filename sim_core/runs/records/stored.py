@@ -21,6 +21,11 @@ EMPTY_LISTS = "empty_lists"
 EMPTY_DICTIONARIES = "empty_dictionaries"
 KEYS = "dictionary_keys"
 """The key of the small dictionaries' keys that are neither numbers nor strings."""
+TABLE_COLUMNS = "table_columns"
+"""The key of the columns of a stepped model's data frames that have had several rows.
+
+A frame with one row gives metrics. If it grows in any run, they are dropped in all, in favour of its table.
+"""
 SMALL = "small_dictionaries"
 """The key under which a run that has been read names, for a table that it lacks, the metrics in its place."""
 LAST_COLLECTED = "last_collected"
@@ -76,6 +81,11 @@ def is_in_empty_list(details: Mapping[str, Any], series: str) -> bool:
     [True, False]
     """
     return any(not name or series.startswith(f"{name}.") for name in details.get(EMPTY_LISTS, ()))
+
+
+def table_columns(details_of_runs: Iterable[Mapping[str, Any]]) -> set[str]:
+    """Return the names that are columns of a table, although some steps have stored them as metrics."""
+    return {name for details in details_of_runs for name in details.get(TABLE_COLUMNS, ())}
 
 
 def table_file(name: str, names: Iterable[str]) -> str:

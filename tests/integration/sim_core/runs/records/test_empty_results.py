@@ -21,6 +21,7 @@ def insure(seed=0):
         "series": pd.Series(costs),
         "records": [{"cost": cost} for cost in costs],
         "frame": pd.DataFrame({"cost": costs}),
+        "log": pd.DataFrame([{"cost": cost} for cost in costs]),
         "by_day": dict(enumerate(costs)),
         "counts": Counter(dict.fromkeys(range(seed), 2)),
         "unknown": costs or None,
@@ -39,9 +40,39 @@ def tries(seed=0):
 
 def records(seed=0):
     return [{"cost": 2.0}] * seed
+
+def frame(seed=0):
+    return pd.DataFrame(records(seed))
+
+class Ward:
+    def __init__(self, seed=0):
+        self.n, self.t, self.waits, self.bills = seed, 0, [], []
+
+    def step(self):
+        self.t += 1
+        self.running = self.t <= self.n
+        if self.running:
+            self.waits.append(self.t)
+            self.bills.append({"cost": 2.0})
+
+    def log(self):
+        return pd.DataFrame(self.bills)
+
+class Reporting(Ward):
+    def metrics(self):
+        return {"log": self.log(), "state": pd.DataFrame({"day": [self.t]}), "t": self.t}
 """
 SCRIPT = "SEED = 1\ncosts = [2.0] * SEED\n"
-SUMS = ("listed", "array", "series", "records.cost", "frame.cost", "by_day.value", "counts.value")
+SUMS = (
+    "listed",
+    "array",
+    "series",
+    "records.cost",
+    "frame.cost",
+    "log.cost",
+    "by_day.value",
+    "counts.value",
+)
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -72,6 +103,7 @@ def test_sum_of_no_items_is_zero(sizes):
     ("name", "arguments"),
     [
         ("records", ("m.py:records", "outcomes.total=sum(cost)")),
+        ("frame", ("m.py:frame", "outcomes.total=sum(cost)")),
         ("script", ("script.py", "collect.attributes=[costs]", "outcomes.total=sum(costs)")),
     ],
 )
@@ -90,3 +122,42 @@ def test_missing_key_is_an_empty_list_only_if_the_dictionary_says_so():
 def test_empty_dictionary_hides_no_misspelt_column():
     done = attempt("--model", "m.py:tries", "within=[kinds]")
     assert (done.code, "did you mean kind" in done.err) == (2, True), done
+
+
+def test_lists_of_a_stepped_model_give_statistics_over_their_items():
+    sums = (
+        "outcomes.waited=sum(waits)",
+        "outcomes.paid=sum(bills.cost)",
+        "outcomes.logged=sum(log.cost)",
+    )
+    model = ("--model", "m.py:Ward", "collect.attributes=[t,waits,bills,log]")
+    runs = runs_of("ward", [0, 3], *model, *sums)
+    assert runs[["waited", "paid", "logged"]].to_numpy().tolist() == [[0, 0, 0], [6, 6, 6]]
+    others = ["mean(waits)", "waits.count", "sum(t[2:])"]
+    results = quorumlab.load("ward", metrics=others)
+    empty, filled = results.to_frame()[others].to_numpy().tolist()
+    assert (empty, filled) == (pytest.approx([math.nan, 0, 0], nan_ok=True), [2, 3, 3 + 4])
+    assert "value" not in results.table("bills")
+
+
+def test_sum_over_a_window_after_the_last_item_is_zero():
+    runs = runs_of("late", [0, 1, 2, 4], "--model", "m.py:insure", "outcomes.late=sum(listed[2:])")
+    assert runs["late"].tolist() == [0, 0, 0, 4]
+
+
+@pytest.mark.parametrize(
+    "model",
+    [("m.py:Ward", "collect.attributes=[log]"), ("m.py:Reporting",)],
+    ids=["named", "returned"],
+)
+def test_growing_data_frame_is_a_table_also_while_it_has_one_row(model):
+    name = f"growing-{len(model)}"
+    runs = runs_of(name, [0, 1, 3], "--model", *model, "outcomes.paid=sum(log.cost)")
+    assert runs["paid"].tolist() == [0, 2, 6]
+    assert "log.cost" not in runs
+    assert quorumlab.load(name).table("log")["cost"].tolist() == [2] * 4
+
+
+def test_data_frame_that_keeps_one_row_gives_series():
+    runs = runs_of("state", [1, 3], "--model", "m.py:Reporting", "outcomes.days=sum(state.day)")
+    assert runs["days"].tolist() == [1 + 2, 1 + 2 + 3 + 4]
