@@ -37,9 +37,6 @@ SWEEP = {
 @pytest.fixture(scope="module")
 def composed(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Composed]:
     made = with_databases(tmp_path_factory.mktemp("composed"), postgres.port, QUICKER)
-    made.run("worker", "quorumlab", "init", made.places["/project"])
-    # Without a default model of its own, the project also gets the built-in model's deployments.
-    Path(made.places["/project"], "conf/default_model.yaml").unlink()
     try:
         for service in ("prefect", "mlflow", "dashboard", "register", "worker"):
             made.start(service)
@@ -77,6 +74,9 @@ def test_dashboard_shows_the_ledger(composed: Composed) -> None:
 
 
 def test_study_of_the_project_is_deployed_and_runs(composed: Composed) -> None:
+    """It comes last, since a project with its own model does not get the built-in model's forms."""
+    composed.run("worker", "quorumlab", "init", composed.places["/project"])
+    composed.run("register", *composed.services["register"]["command"])
     argv = ("prefect", "deployment", "run", "study/nightly-example", "--watch")
     composed.run("worker", *argv, "--watch-interval", "3")
     assert (

@@ -62,7 +62,7 @@ def states(database):
 
 def await_means(program, process, database, *expected):
     def are_shown():
-        means = "SELECT run_uuid, value FROM latest_metrics WHERE key = 'Outcome/y'"
+        means = "SELECT run_uuid, value FROM latest_metrics WHERE key = 'Outcome/y' AND NOT is_nan"
         are_running = list(states(database).values()) == ["RUNNING"] * 4
         return are_running and sorted(query(database, means).values()) == list(expected)
 
