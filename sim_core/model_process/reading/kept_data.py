@@ -1,10 +1,11 @@
-"""Keep the parts of a result that are neither numbers, series nor tables.
+"""Keep the parts of a result that are neither numbers, series nor kept as tables already.
 
-`Report.flatten` notes them in `Report.data`. At the end of the run, each gets the form that fits it:
+`Report.flatten` notes them in `Report.data` and `Report.frames`. At the end of the run, each gets the form that fits it:
 
     an array with several dimensions, or too long for a series     a file `.npy` (`arrays.py`)
     a sparse matrix                                                a table of `row`, `column` and `value`
     a large dictionary                                             a table of `key` and `value`
+    a data frame of a stepped model                                a table of its columns
     any other list or set                                          a table of `value`
 
 An array does not travel in the response, which both processes would hold in memory several times. It is
@@ -27,7 +28,7 @@ from ..messages import Request, Response
 from ..protocol import KEEP_KEY, MAX_TABLE_BYTES, Unusable, Values
 from .arrays import Array, array_of, is_grid
 from .columns import as_text, fits_a_column, in_order
-from .kept_tables import Table, add, encoded, keep, room_in, tables_in
+from .kept_tables import Table, add, encoded, room_in, tables_in
 from .leaves import MAX_SERIES, Column, dimensions_of, fields_of
 from .report import Report, listed
 
@@ -38,17 +39,22 @@ def keep_data(report: Report, metrics: Values, request: Request) -> Response:
     Raises:
         Unusable: `collect.keep` has an unknown name, a table is too large, or the disk is full.
     """
-    for name, frame in report.frames.items():
-        if name not in report.records:
-            keep(report, tables_in(frame, (name,)))
-    if not report.data:
+    if not (report.data or report.frames):
         return {}
-    found = {
+    frames = {
+        name: table
+        for name, frame in report.frames.items()
+        if name not in report.records
+        for _, table in tables_in(frame)
+    }
+    columns = {name for name in report.data if any(_is_in(name, frame) for frame in frames)}
+    found = frames | {
         name: form
         for name, value in report.data.items()
-        if name not in metrics and (form := _form_of(name, value, report)) is not None
+        if name not in metrics and name not in columns
+        if (form := _form_of(name, value, report)) is not None
     }
-    report.dropped -= found.keys()
+    report.dropped -= {*found, *columns}
     known = [*found, *metrics, *report.records, *request["collect"]["attributes"]]
     arrays = Values()
     sizes = {}

@@ -5,6 +5,7 @@ import math
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.errors import UserError
 from tests.support.commands.projects import attempt, ran, shared_project
 
 MODELS = """
@@ -159,5 +160,8 @@ def test_growing_data_frame_is_a_table_also_while_it_has_one_row(model):
 
 
 def test_data_frame_that_keeps_one_row_gives_series():
-    runs = runs_of("state", [1, 3], "--model", "m.py:Reporting", "outcomes.days=sum(state.day)")
+    model = ("--model", "m.py:Reporting", "collect.keep=[]")
+    runs = runs_of("state", [1, 3], *model, "outcomes.days=sum(state.day)")
+    with pytest.raises(UserError, match="no finished run has the table"):
+        quorumlab.load("state").table("log")
     assert runs["days"].tolist() == [1 + 2, 1 + 2 + 3 + 4]
