@@ -1,7 +1,9 @@
 """A change is noticed by every route by which a run can use a file."""
 
 import json
+import os
 import sqlite3
+import tempfile
 from contextlib import closing
 from pathlib import Path
 
@@ -10,7 +12,6 @@ import pytest
 
 from quorumlab.sim_core.user_models.reuse import code_hash as reuse
 from quorumlab.sim_core.versions import use
-from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 from tests.integration.sim_core.versions.test_unused_files import (
     BY_NAME,
     SCRIPT,
@@ -153,13 +154,13 @@ def test_access_times_show_a_reader_that_is_trusted_by_mistake(monkeypatch):
     trusted = {"../lib/threadpoolctl.py": "import ctypes; OPEN = ctypes.CDLL(None).open"}
     write({"m.py": f"from threadpoolctl import OPEN\n{code}", "data/x": "1", **trusted})
     monkeypatch.setenv("PYTHONPATH", str(Path("../lib").resolve()))
-    probes = []
-    monkeypatch.setattr(
-        Checkout, "changes", lambda self: probes.append(self._records_reading) or []
-    )
+    with tempfile.TemporaryFile(buffering=0) as probe:
+        probe.write(b"x")
+        os.utime(probe.fileno(), (1, 2))
+        os.pread(probe.fileno(), 1, 0)
+        if os.fstat(probe.fileno()).st_atime == 1:
+            pytest.skip("this file system keeps no access times")
     assert results("m.py:f") == ([1], 0)
-    if not probes[0]:
-        pytest.skip("this file system keeps no access times")
     write({"plot.py": ""})
     assert results("m.py:f") == ([1], 1)
     write({"data/x": "9"})
