@@ -1,7 +1,7 @@
 """Take a value apart into numbers, lists of numbers and other parts, each with its path.
 
 Dictionaries, data classes, named tuples and labelled objects of pandas have named parts, and a list
-of records has a list for each field. `None` is an undefined number, and a text such as "500 ms" is a
+of records has a list for each field. `None` is an undefined number, and a string such as "500 ms" is a
 number with a unit. `report.py` makes metrics and series of these leaves.
 """
 
@@ -135,7 +135,7 @@ def number_of(value: Any) -> float | None:
 
 
 def _reported_number(value: Any) -> float | None:
-    """Return a number as `number_of` does, or that in a text such as "500 ms" with its unit."""
+    """Return a number as `number_of` does, or that in a string such as "500 ms" with its unit."""
     if isinstance(value, str):
         return returned_quantity(value)
     return value if type(value) is Quantity else number_of(value)
