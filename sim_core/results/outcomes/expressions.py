@@ -188,7 +188,7 @@ def _evaluate(
         values = series.get(expression.series, np.empty(0))
         if expression.function == "sum" and (
             _has_no_items(record, expression.series)
-            or (len(values) and _ends_before(record, expression, max(len(values), length)))
+            or (len(values) and _is_empty_window(record, expression, max(len(values), length)))
         ):
             results[text] = 0.0
             continue
@@ -224,11 +224,11 @@ def _has_no_items(run: RunRecord, series: str) -> bool:
     return series not in run.metrics and is_in_empty_list(run.details, series)
 
 
-def _ends_before(run: RunRecord, expression: Expression, length: int) -> bool:
+def _is_empty_window(run: RunRecord, expression: Expression, length: int) -> bool:
     """Return whether a window such as `[100:]` has no step, in a run without a planned length."""
     start, stop = expression.window or (None, None)
-    is_planned = run.horizon not in (1, OPEN)
-    return stop is None and not is_planned and length <= (start or 0)
+    is_slice = run.horizon == 1 or (run.horizon == OPEN and stop is None)
+    return is_slice and not range(length)[start:stop]
 
 
 def _reach(expression: Expression, length: int) -> int:

@@ -13,6 +13,11 @@ a run that has stopped counts with its final value there. This run stops after t
 >>> [parse_expression(text).evaluate(dead, horizon=5) for text in ("mean(dead)", "mean(dead[0:])")]
 [2.0, 3.2]
 
+A list that a function returns has no horizon, and its items may be events. Its window is a slice:
+
+>>> [parse_expression(text).evaluate(dead) for text in ("mean(dead[0:5])", "mean(dead[3:])")]
+[2.0, None]
+
 `missing(NAME)` is the only expression that outcomes needed. All others are undefined for a run
 without a value, so none could count such runs.
 """
@@ -159,10 +164,8 @@ class Expression:
         end = max(length, horizon or 0)
         first = max(0, end + start) if start and start < 0 else start or 0
         if stop is None:
-            return first, max(end, first + 1) if horizon is None else end
-        if stop < 0:
-            return first, end + stop
-        return first, stop if horizon is None else min(stop, end)
+            return first, end
+        return first, end + stop if stop < 0 else min(stop, end)
 
     def _reduce(self, series: Floats, at: NDArray[Any], counts: Floats) -> float | None:
         """Apply the function to values at steps, each of which stands for `counts` equal ones."""

@@ -2,6 +2,7 @@
 
 import math
 
+import pandas as pd
 import pytest
 
 import quorumlab
@@ -38,6 +39,9 @@ def losses(seed=0):
 
 def tries(seed=0):
     return {"errors": {}, "rows": [{"kind": kind, "y": seed} for kind in "ab"]}
+
+def queue(seed=0):
+    return {"waits": [3, 1, 4, 1, 5, 9][:seed], "served": seed}
 
 def records(seed=0):
     return [{"cost": 2.0}] * seed
@@ -141,9 +145,17 @@ def test_lists_of_a_stepped_model_give_statistics_over_their_items():
     assert "value" not in results.table("bills")
 
 
-def test_sum_over_a_window_after_the_last_item_is_zero():
-    runs = runs_of("late", [0, 1, 2, 4], "--model", "m.py:insure", "outcomes.late=sum(listed[2:])")
-    assert runs["late"].tolist() == [0, 0, 0, 4]
+def test_window_of_a_returned_list_is_a_slice():
+    sizes = [0, 1, 2, 3, 6]
+    runs_of("queue", sizes, "--model", "m.py:queue")
+    windows = {"2:": slice(2, None), "2:5": slice(2, 5), ":4": slice(4), "1:-1": slice(1, -1)}
+    for text, window in windows.items():
+        by_hand = [pd.Series([3, 1, 4, 1, 5, 9][:size][window], dtype=float) for size in sizes]
+        for function in ("sum", "mean", "median", "max", "std"):
+            name = f"{function}(waits[{text}])"
+            found = quorumlab.load("queue", metrics=[name]).to_frame()[name].tolist()
+            expected = [items.agg(function) for items in by_hand]
+            assert found == pytest.approx(expected, nan_ok=True), name
 
 
 @pytest.mark.parametrize(

@@ -56,8 +56,8 @@ def test_value_of_a_run_that_stopped_early(text, expected):
         ("p10(x)", [-inf, 1, 2], -inf),
         ("sum(x)", [-inf, inf], None),
         ("mean(x)", [1e308, 1e308], 1e308),
-        ("mean(x[5:])", [1, 2], 2),
-        ("sum(x[0:4])", [1, 2], 7),
+        ("mean(x[5:])", [1, 2], None),
+        ("sum(x[0:4])", [1, 2], 3),
     ],
 )
 def test_gaps_extremes_and_series_without_a_horizon(text, values, expected):
