@@ -69,8 +69,9 @@ def _small_forms(records: Sequence[RunRecord]) -> Iterator[tuple[str, set[str]]]
 def _with_entries(
     workspace: Path, records: list[RunRecord], table: str, names: set[str]
 ) -> list[RunRecord]:
-    from quorumlab.sim_core.results.tables.entries import has_numbers, noted_keys
+    from quorumlab.sim_core.results.tables.entries import noted_keys
     from quorumlab.sim_core.results.tables.run_tables import RunTables  # imports pandas
+    from quorumlab.sim_core.runs.records.schemas import is_number
 
     tables = RunTables(workspace, records, table)
     if not {"key", "value"} <= {*tables.schema.names}:
@@ -96,7 +97,7 @@ def _with_entries(
         note = {COUNTERS: counters | {table: counter}} if is_counter else {}
         whole = columns.add({**run.metrics, **entries})
         updated[run.number] = replace(run, metrics=whole, details=run.details | note)
-    for run in tables.lacking if has_numbers(tables.schema) else ():
+    for run in tables.lacking if is_number(tables.schema.field("value").type) else ():
         own = [name for name in run.metrics if name in names]
         if own or table in run.details.get(COUNTERS, ()):
             small = run.details.get(SMALL, {}) | {table: own}

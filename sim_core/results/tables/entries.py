@@ -13,14 +13,6 @@ from quorumlab.sim_core.runs.records.arrow import decoded
 from quorumlab.sim_core.runs.records.stored import KEYS, SMALL
 
 
-def has_numbers(schema: pa.Schema) -> bool:
-    """Return whether the values of a dictionary's table are those that metrics can hold."""
-    kind = schema.field("value").type
-    return bool(
-        pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_boolean(kind)
-    )
-
-
 def noted_keys(run: RunRecord, name: str) -> tuple[list[str], pa.Array]:
     """Return the metrics of a run's dictionary whose keys it has noted, and those keys."""
     noted = run.details[KEYS][name]

@@ -41,7 +41,6 @@ from quorumlab.sim_core.results.tables.conditions import (
     without_metrics,
 )
 from quorumlab.sim_core.results.tables.run_tables import RunTables, table_names
-from quorumlab.sim_core.results.tables.table_metrics import is_number
 from quorumlab.sim_core.runs.planning.plan import BASE_POINT
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.point_values import Scalar, flatten, plain_name
@@ -54,6 +53,7 @@ from quorumlab.sim_core.runs.records.row_keys import (
     row_keys,
     unshared_rows,
 )
+from quorumlab.sim_core.runs.records.schemas import is_number
 from quorumlab.sim_core.runs.records.stored import EMPTY
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.names import (

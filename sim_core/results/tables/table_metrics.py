@@ -24,6 +24,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.results.records.record import RunRecord, with_metrics
 from quorumlab.sim_core.results.tables.run_tables import LAST, Part, RunTables, table_names
+from quorumlab.sim_core.runs.records.schemas import is_number
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import (
@@ -52,13 +53,6 @@ class TableMetric(NamedTuple):
     where: tuple[tuple[str, str], ...]
     over_steps: Expression | None = None
     """If set, `function` gives a value for each step, and this expression reduces those values."""
-
-
-def is_number(kind: pa.DataType) -> bool:
-    """Return whether a column type is numeric or Boolean, so that the column has a mean."""
-    return bool(
-        pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_boolean(kind)
-    )
 
 
 def last_rows(table: RunTables, part: Part, columns: Iterable[str]) -> pa.Table:

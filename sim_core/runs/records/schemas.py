@@ -11,6 +11,13 @@ from typing import Any
 import pyarrow as pa
 
 
+def is_number(kind: pa.DataType) -> bool:
+    """Return whether a column type is numeric or Boolean, so that the column has a mean."""
+    return bool(
+        pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_boolean(kind)
+    )
+
+
 def common_schema(schemas: Iterable[pa.Schema]) -> pa.Schema:
     """Return all columns, each with a type that holds the values of every run."""
     types: dict[str, list[pa.DataType]] = {}
