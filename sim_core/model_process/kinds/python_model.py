@@ -378,6 +378,7 @@ class PythonModel:
         end |= keep_data(report, metrics, request)
         # The arrays that an object happens to hold are not what the user has asked for.
         has_data = bool(end.get("data_bytes")) and end.get("source") not in ("held", "any")
+        has_data = has_data or "" in report.empty_lists or reporters.have_frames()
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})
         elif not (metrics or report.counters.at_end or has_data):  # an empty counter has only zeros

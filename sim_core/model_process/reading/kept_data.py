@@ -55,10 +55,14 @@ def keep_data(report: Report, metrics: Values, request: Request) -> Response:
         if (form := _form_of(name, value, report)) is not None
     }
     report.dropped -= {*found, *columns}
-    known = [*found, *metrics, *report.records, *request["collect"]["attributes"]]
+    attributes = request["collect"]["attributes"]
+    known = [*found, *metrics, *report.records, *report.empty_dictionaries, *attributes]
+    wanted = request["collect"].get("keep")
+    if wanted is not None:  # these are kept anyway once they have several rows
+        wanted = [*wanted, *(name for name in frames if any(_is_in(name, a) for a in attributes))]
     arrays = Values()
     sizes = {}
-    for name in _chosen(found, request["collect"].get("keep"), known):
+    for name in _chosen(found, wanted, known):
         form = found[name]
         if isinstance(form, Table):
             sizes[name] = _keep_table(report, name, form)

@@ -89,7 +89,7 @@ def metrics_of(
     )
     metrics = report.flatten(named, has_series=True, has_data=True) if attributes else {}
     metrics.update(report.flatten(value, has_series=True, has_data=True))
-    is_chosen = bool(attributes and metrics)
+    is_chosen = bool(attributes and metrics) or "" in report.empty_lists
     for each in (value, model):
         if not is_chosen and report.are_texts(metrics) and _has_attributes(each):
             held = _held_by(each, parameters, report, has_reporters=has_reporters)

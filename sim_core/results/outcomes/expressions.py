@@ -227,7 +227,7 @@ def _has_no_items(run: RunRecord, series: str) -> bool:
 def _is_empty_window(run: RunRecord, expression: Expression, length: int) -> bool:
     """Return whether a window such as `[100:]` has no step, in a run without a planned length."""
     start, stop = expression.window or (None, None)
-    is_slice = run.horizon == 1 or (run.horizon == OPEN and stop is None)
+    is_slice = run.horizon == 1 or (run.horizon == OPEN and (stop is None or stop < 0))
     return is_slice and not range(length)[start:stop]
 
 

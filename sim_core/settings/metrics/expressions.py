@@ -118,7 +118,9 @@ class Expression:
             return None
         length = int(at[-1]) + 1
         if self.function == AT:
-            step, _ = self._bounds(length, horizon)
+            step, stop = self._bounds(length, horizon)
+            if stop <= 0:  # it counts back to before the first step
+                return None
             found = (
                 series[is_defined][-1:] if length <= step < (horizon or 0) else series[at == step]
             )

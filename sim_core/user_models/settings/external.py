@@ -124,9 +124,9 @@ class CollectSection(Frozen):
     `model` keeps all. Reporters are called only after every Nth step and at the end, and your
     `stop_when` is read only after every Nth step."""
     keep: Added[Texts | None] = None
-    """The arrays and large dictionaries that each run stores, such as `[grid]`, or `[]` for none. By
-    default, runs store all of them, and quorumlab refuses an experiment if its trial shows that they
-    would take over 1 GB."""
+    """The arrays, large dictionaries and data frames from `step()` or `metrics()` that each run
+    stores, such as `[grid]`, or `[]` for none. By default, runs store all of them, and quorumlab
+    refuses an experiment if its trial shows that they would take over 1 GB."""
 
 
 class ResourcesSection(Frozen):

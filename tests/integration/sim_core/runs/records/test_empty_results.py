@@ -66,8 +66,16 @@ class Ward:
 class Reporting(Ward):
     def metrics(self):
         return {"log": self.log(), "state": pd.DataFrame({"day": [self.t]}), "t": self.t}
+
+class Unseen:
+    def __init__(self, seed=0):
+        self._ward = Ward(seed)
+
+    def step(self):
+        self._ward.step()
 """
 SCRIPT = "SEED = 1\ncosts = [2.0] * SEED\n"
+REPORTER = "def bills(model):\n    return model._ward.log()\n"
 SUMS = (
     "listed",
     "array",
@@ -82,7 +90,8 @@ SUMS = (
 
 @pytest.fixture(scope="module", autouse=True)
 def project(tmp_path_factory):
-    with shared_project(tmp_path_factory, {"m.py": MODELS, "script.py": SCRIPT}):
+    files = {"m.py": MODELS, "script.py": SCRIPT, "bills.py": REPORTER}
+    with shared_project(tmp_path_factory, files):
         yield
 
 
@@ -113,7 +122,9 @@ def test_sum_of_no_items_is_zero(sizes):
     ],
 )
 def test_empty_list_may_be_the_only_result(name, arguments):
-    assert runs_of(name, [0, 3], "--model", *arguments)["total"].tolist() == [0, 6]
+    runs = runs_of(name, [0, 3], "--model", *arguments)
+    assert runs["total"].tolist() == [0, 6]
+    assert "ndim" not in runs  # an attribute of the empty frame
 
 
 def test_missing_key_is_an_empty_list_only_if_the_dictionary_says_so():
@@ -138,10 +149,10 @@ def test_lists_of_a_stepped_model_give_statistics_over_their_items():
     model = ("--model", "m.py:Ward", "collect.attributes=[t,waits,bills,log]")
     runs = runs_of("ward", [0, 3], *model, *sums)
     assert runs[["waited", "paid", "logged"]].to_numpy().tolist() == [[0, 0, 0], [6, 6, 6]]
-    others = ["mean(waits)", "waits.count", "sum(t[2:])"]
+    others = ["mean(waits)", "waits.count", "sum(t[2:])", "sum(t[2:-1])"]
     results = quorumlab.load("ward", metrics=others)
     empty, filled = results.to_frame()[others].to_numpy().tolist()
-    assert (empty, filled) == (pytest.approx([math.nan, 0, 0], nan_ok=True), [2, 3, 3 + 4])
+    assert (empty, filled) == (pytest.approx([math.nan, 0, 0, 0], nan_ok=True), [2, 3, 3 + 4, 3])
     assert "value" not in results.table("bills")
 
 
@@ -156,15 +167,22 @@ def test_window_of_a_returned_list_is_a_slice():
             found = quorumlab.load("queue", metrics=[name]).to_frame()[name].tolist()
             expected = [items.agg(function) for items in by_hand]
             assert found == pytest.approx(expected, nan_ok=True), name
+    third_last = quorumlab.load("queue", metrics=["waits[-3]"]).to_frame()["waits[-3]"].tolist()
+    assert third_last == pytest.approx([math.nan, math.nan, math.nan, 3, 1], nan_ok=True)
 
 
 @pytest.mark.parametrize(
     "model",
-    [("m.py:Ward", "collect.attributes=[log]"), ("m.py:Reporting",)],
-    ids=["named", "returned"],
+    [
+        ("m.py:Reporting",),
+        ("m.py:Reporting", "collect.keep=[log]"),
+        ("m.py:Ward", "collect.attributes=[log]"),
+        ("m.py:Ward", "collect.attributes=[t,log]", "collect.keep=[]"),
+    ],
+    ids=["returned", "kept", "named", "named-and-not-kept"],
 )
-def test_growing_data_frame_is_a_table_also_while_it_has_one_row(model):
-    name = f"growing-{len(model)}"
+def test_growing_data_frame_is_a_table_also_while_it_has_one_row(model, request):
+    name = f"growing-{request.node.callspec.id}"
     runs = runs_of(name, [0, 1, 3], "--model", *model, "outcomes.paid=sum(log.cost)")
     assert runs["paid"].tolist() == [0, 2, 6]
     assert "log.cost" not in runs
@@ -177,3 +195,9 @@ def test_data_frame_that_keeps_one_row_gives_series():
     with pytest.raises(UserError, match="no finished run has the table"):
         quorumlab.load("state").table("log")
     assert runs["days"].tolist() == [1 + 2, 1 + 2 + 3 + 4]
+
+
+def test_data_frame_of_a_reporter_may_be_the_only_result():
+    model = ("--model", "m.py:Unseen", "collect.reporters=bills.py", "simulation.steps=4")
+    runs = runs_of("unseen", [0, 1, 3], *model, "outcomes.paid=sum(bills.cost)")
+    assert runs["paid"].tolist() == [0, 2, 6]
