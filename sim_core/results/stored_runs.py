@@ -44,12 +44,11 @@ from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, commo
 from quorumlab.sim_core.results.series.stored_series import with_courses
 from quorumlab.sim_core.results.tables.conditions import without_conditions, without_metrics
 from quorumlab.sim_core.results.tables.dictionaries import with_large_dictionaries
-from quorumlab.sim_core.results.tables.named_rows import with_named_rows
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
-from quorumlab.sim_core.runs.records.stored import table_columns
+from quorumlab.sim_core.runs.records.stored import TABLES, table_columns
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.design import ComparisonConfig
 from quorumlab.sim_core.settings.experiment import validated
@@ -149,7 +148,10 @@ def run_records(
     if columns := table_columns(run.details for run in records):
         records = without_metrics(records, columns)
     records = with_large_dictionaries(ledger.workspace, records)
-    records = with_named_rows(ledger.workspace, records)
+    if any(run.details.get(TABLES) for run in records):
+        from quorumlab.sim_core.results.tables.named_rows import with_named_rows
+
+        records = with_named_rows(ledger.workspace, records)
     records = _with_tables_read(ledger, experiment, with_all_states(records))
     # A cost may have outcomes as its parts, and later outcomes may use the cost.
     n_early = _n_before_cost(defined) if weights else len(defined)

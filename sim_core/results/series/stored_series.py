@@ -22,8 +22,7 @@ from quorumlab.sim_core.results.records.record import (
 )
 from quorumlab.sim_core.results.records.state_counts import count_names, with_zero_counts
 from quorumlab.sim_core.results.records.units import converted_series
-from quorumlab.sim_core.results.tables.named_rows import series_in_tables
-from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED, table_columns
+from quorumlab.sim_core.runs.records.stored import IN_TABLES, LAST_COLLECTED, table_columns
 from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
@@ -79,7 +78,10 @@ def series_of(
                 for name, values in series.items()
                 if (name not in record.meanings.columns if names is None else name in names)
             }
-            selected |= series_in_tables(ledger.workspace, record, names or ())
+            if names and IN_TABLES in record.details:
+                from quorumlab.sim_core.results.tables.named_rows import series_in_tables
+
+                selected |= series_in_tables(ledger.workspace, record, names)
             yield record, converted_series(selected, record.stored.scales)
 
 

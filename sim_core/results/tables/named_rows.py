@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names, with_metrics
 from quorumlab.sim_core.runs.records.conditions import CONDITIONS
-from quorumlab.sim_core.runs.records.stored import descriptions
+from quorumlab.sim_core.runs.records.stored import IN_TABLES, descriptions
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.names import own_name, stored_name
@@ -28,9 +28,6 @@ from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.results.tables.run_tables import RunTables
-
-IN_TABLES = "series_in_tables"
-"""The key under which a run that has been read names the table and column of each series that it lacks."""
 
 
 def with_named_rows(workspace: Path, records: list[RunRecord]) -> list[RunRecord]:

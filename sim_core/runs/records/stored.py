@@ -28,6 +28,8 @@ A frame with one row gives metrics. If it grows in any run, they are dropped in 
 """
 SMALL = "small_dictionaries"
 """The key under which a run that has been read names, for a table that it lacks, the metrics in its place."""
+IN_TABLES = "series_in_tables"
+"""The key under which a run that has been read names the table and column of each series that it lacks."""
 LAST_COLLECTED = "last_collected"
 """The key of the values that a model last collected, if its results were read some steps later."""
 FINAL_AGENTS = "final_agents"

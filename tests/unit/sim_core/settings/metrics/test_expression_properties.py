@@ -75,7 +75,7 @@ def test_long_window_needs_no_memory_for_its_steps() -> None:
     expression = Expression("sum", "x", (None, 99_999_999))
     tracemalloc.start()
     try:
-        assert expression.evaluate([1, 2]) == 1 + 2 * 99_999_998
+        assert expression.evaluate([1, 2], horizon=10**8) == 1 + 2 * 99_999_998
         assert tracemalloc.get_traced_memory()[1] < 10 * 2**20
     finally:
         tracemalloc.stop()
