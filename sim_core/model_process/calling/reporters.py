@@ -276,10 +276,6 @@ class Reporters:
         for name, value in self.values.items():
             keep(report, tables_in(value, (name,)))
 
-    def have_frames(self) -> bool:
-        """Return whether the last `call` has returned a data frame, which is a result by itself."""
-        return any(hasattr(type(value), "columns") for value in self.values.values())
-
     def without_number(self, report: Report) -> Unusable:
         """Return the error for a run in which neither the reporters nor the model gave a number."""
         returned = [f"{name}() returned {value!r:.60}" for name, value in self.values.items()]

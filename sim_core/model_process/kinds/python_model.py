@@ -82,6 +82,7 @@ from ..reading.collections_log import watch_collectors
 from ..reading.example_reporter import reporter_advice
 from ..reading.kept_data import keep_data
 from ..reading.kept_tables import keep
+from ..reading.leaves import is_frame
 from ..reading.report import Report
 from ..reading.returned import metrics_of, unpacked
 from ..reading.text import ResultFile, read_printed
@@ -378,7 +379,8 @@ class PythonModel:
         end |= keep_data(report, metrics, request)
         # The arrays that an object happens to hold are not what the user has asked for.
         has_data = bool(end.get("data_bytes")) and end.get("source") not in ("held", "any")
-        has_data = has_data or "" in report.empty_lists or reporters.have_frames()
+        returned = [started.value] if isinstance(started, Finished) else []
+        has_data |= any(map(is_frame, reporters.values.values() if reporters else returned))
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})
         elif not (metrics or report.counters.at_end or has_data):  # an empty counter has only zeros

@@ -121,6 +121,11 @@ def dimensions_of(value: Any) -> int | None:
     return len(shape) if any(hasattr(type(value), name) for name in needed) else None
 
 
+def is_frame(value: Any) -> bool:
+    """Return whether a value is a data frame."""
+    return hasattr(type(value), "columns") and dimensions_of(value) == 2
+
+
 def number_of(value: Any) -> float | None:
     """Convert a Python, NumPy or PyTorch scalar to float. Return None for anything else."""
     if isinstance(value, (float, int)):
@@ -190,14 +195,13 @@ def leaves_of(value: Any, path: tuple[str, ...]) -> Leaves:
     if fields is None or (path and len(fields) > MAX_NESTED):
         yield path, Other(value)
         return
-    is_frame = hasattr(type(value), "columns") and dimensions_of(value) == 2
-    if is_frame and path and fields:
+    if is_frame(value) and path and fields:
         yield path, Frame(value)
     if isinstance(value, dict) and type(value) is not Summary:
         gives_lists = isinstance(value, defaultdict) and value.default_factory is list
         if gives_lists or not value:
             yield path, Lacking(not value, gives_lists)
-    elif is_frame and not fields:  # made from no records
+    elif is_frame(value) and not fields:  # made from no records
         yield path, Lacking(is_empty=True, gives_lists=True)
     if path and items is None and not all(_is_plain_key(key) for key, _ in fields):
         yield path, Keys({_name_of_key(key): key for key, _ in fields})

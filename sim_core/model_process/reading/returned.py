@@ -23,7 +23,7 @@ from .attributes import all_attributes, named_attributes
 from .collections_log import clock_of
 from .collectors import collectors_of, newest
 from .kept_tables import Table, keep, tables_in
-from .leaves import MAX_SERIES, attribute_of, dimensions_of, is_plain_dict
+from .leaves import MAX_SERIES, attribute_of, dimensions_of, is_frame, is_plain_dict
 from .mesa_names import expect_records
 from .report import Report
 
@@ -89,9 +89,14 @@ def metrics_of(
     )
     metrics = report.flatten(named, has_series=True, has_data=True) if attributes else {}
     metrics.update(report.flatten(value, has_series=True, has_data=True))
-    is_chosen = bool(attributes and metrics) or "" in report.empty_lists
+    is_chosen = bool(attributes and metrics)
     for each in (value, model):
-        if not is_chosen and report.are_texts(metrics) and _has_attributes(each):
+        if (
+            not is_chosen
+            and report.are_texts(metrics)
+            and _has_attributes(each)
+            and not is_frame(each)
+        ):
             held = _held_by(each, parameters, report, has_reporters=has_reporters)
             has_data = not collectors_of(each) or callable(_metrics_method(each))
             metrics = report.flatten(held, has_series=True, has_data=has_data) | metrics

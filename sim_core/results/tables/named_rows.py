@@ -7,27 +7,29 @@
 This table gives the metrics `claims.fire` and `claims.flood`. With one row, with hundreds, or with a
 repeated name, it gives the series `claims.cost` instead. A mean of either would thus cover only some
 runs. So the first kind of run reads the series from its table, and a run with one row gets that row's
-metric. The rows are no steps in time, so `conditions.py` then drops the last value of the series.
+metric. Without a clock, the rows are no steps, so `conditions.py` then drops the last value of the series.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names, with_metrics
-from quorumlab.sim_core.runs.records.conditions import CONDITIONS
+from quorumlab.sim_core.runs.records.conditions import CLOCK, CONDITIONS
 from quorumlab.sim_core.runs.records.stored import IN_TABLES, descriptions
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.steps.series import Series
-from quorumlab.sim_core.settings.metrics.names import own_name, stored_name
+from quorumlab.sim_core.settings.metrics.names import own_name, stored_name, under_own_names
 from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.results.tables.run_tables import RunTables
+    from quorumlab.sim_core.results.tables.run_tables import Part, RunTables
 
 
 def with_named_rows(workspace: Path, records: list[RunRecord]) -> list[RunRecord]:
@@ -64,7 +66,7 @@ def _tables_of_uneven_runs(records: Sequence[RunRecord]) -> Iterator[tuple[str, 
     by_table: dict[str, list[RunRecord]] = {}
     for run in calls:
         for table, description in descriptions(run.details).items():
-            if description.rows and description.last_step is None:
+            if description.last_step is None:
                 by_table.setdefault(table, []).append(run)
     for table, runs in by_table.items():
         if len(metric_names(runs)) > min(len(run.metrics) for run in runs):
@@ -77,43 +79,70 @@ def _with_both_readings(records: list[RunRecord], tables: RunTables) -> list[Run
     is_nested = any(name.startswith(f"{tables.name}.") for name in known)
     prefix = f"{tables.name}." if is_nested else ""
     columns = {stored_name(prefix + own_name(column)): column for column in numbers}
-    series = {name: column for name, column in columns.items() if name in known}
-    lacking: dict[int, dict[str, tuple[str, str]]] = {}
-    for part in tables.parts:
-        for name, column in series.items():
-            if name not in part.run.metrics and column in tables.columns_of(part):
-                lacking.setdefault(part.run.number, {})[name] = tables.name, column
-    if not (strings and lacking):
-        return records
-    of_one_row = {
-        part.run.number: _named_metrics(tables.read(part).to_pylist()[0], strings[0], numbers)
-        for part in tables.parts
-        if part.stored.rows == 1
+    series = {
+        name: each for name, each in columns.items() if strings and _gives(tables, each, name)
     }
-    records = with_metrics(
-        records,
-        lambda run: {
-            prefix + name: value
-            for name, value in of_one_row.get(run.number, {}).items()
-            if prefix + name in known and prefix + name not in run.metrics
-        },
-    )
-    note = {tables.name: {"strings": strings, "series": list(series)}}
+    is_course = _is_course(tables)
+    note = {} if is_course else {tables.name: {"strings": strings, "series": list(series)}}
+    metrics: dict[int, Metrics] = {}
+    notes: dict[int, dict[str, dict[str, Any]]] = {}
+    for part in tables.parts:
+        lacking = {
+            name: column
+            for name, column in series.items()
+            if name not in part.run.metrics and column in tables.columns_of(part)
+        }
+        if lacking:
+            places = {name: (tables.name, column) for name, column in lacking.items()}
+            notes[part.run.number] = {IN_TABLES: places, CONDITIONS: note}
+        if lacking and is_course:
+            row = _last_row(tables, part)
+            last = {name: _number(row[column]) for name, column in lacking.items()}
+            metrics[part.run.number] = under_own_names(last, taken=())
+    for part in (part for part in tables.parts if notes and part.stored.rows == 1):
+        named = _named_metrics(_last_row(tables, part), strings[0], numbers)
+        metrics[part.run.number] = {prefix + name: value for name, value in named.items()}
+
+    def further(run: RunRecord) -> Metrics:
+        found = metrics.get(run.number, {})
+        return {name: found[name] for name in found if name in known and name not in run.metrics}
+
     return [
-        _with_notes(run, {IN_TABLES: lacking[run.number], CONDITIONS: note})
-        if run.number in lacking
-        else run
-        for run in records
+        _with_notes(run, notes[run.number]) if run.number in notes else run
+        for run in with_metrics(records, further)
     ]
 
 
-def _named_metrics(row: dict[str, Any], label: str, columns: list[str]) -> dict[str, float]:
+def _gives(tables: RunTables, column: str, name: str) -> bool:
+    """Return whether a metric is a column's last value, and not another result of the same name."""
+    having = (part for part in tables.parts if name in part.run.metrics)
+    part = max(having, key=lambda part: part.run.metrics[name] is not None, default=None)
+    return part is not None and part.run.metrics[name] == _number(_last_row(tables, part)[column])
+
+
+def _is_course(tables: RunTables) -> bool:
+    """Return whether a table has a clock, and no run has found that its rows are conditions."""
+    return any(
+        CLOCK.fullmatch(column.name) or "time" in str(column.type) for column in tables.schema
+    ) and not any(tables.name in part.run.details.get(CONDITIONS, ()) for part in tables.parts)
+
+
+def _last_row(tables: RunTables, part: Part) -> dict[str, Any]:
+    rows = tables.read(part)[-1:].to_pylist()
+    return dict(rows[0]) if rows else dict.fromkeys(tables.schema.names)
+
+
+def _number(cell: Any) -> float | None:
+    return None if cell is None or math.isnan(cell) else float(cell)
+
+
+def _named_metrics(row: dict[str, Any], label: str, columns: list[str]) -> Metrics:
     """Return the names that the numbers of a row may have as metrics, within their table.
 
     >>> _named_metrics({"kind": "fire", "paid": 2}, "kind", ["paid"])
     {'paid.fire': 2.0, 'fire': 2.0}
     """
-    values = {own_name(each): float(row[each]) for each in columns if row[each] is not None}
+    values = {own_name(column): _number(row[column]) for column in columns}
     named = {f"{column}.{row[label]}": value for column, value in values.items()}
     if len(columns) == 1:
         named |= {str(row[label]): value for value in values.values()}

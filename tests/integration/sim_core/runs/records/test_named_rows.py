@@ -9,6 +9,8 @@ import quorumlab
 from tests.support.commands.projects import ran, shared_project
 
 MODELS = """
+from collections import defaultdict
+
 import pandas as pd
 
 def returned(seed=0):
@@ -23,6 +25,23 @@ def indexed(seed=0):
 
 def written(seed=0):
     returned(seed).to_csv("claims.csv", index=False)
+
+def logged(seed=0):
+    log = [{"event": ["arrive", "leave"][i % 2], "time": i, "queue": 10 + i} for i in range(seed)]
+    pd.DataFrame(log).to_csv("log.csv", index=False)
+
+def billed(seed=0):
+    returned(3).rename(columns={"cost": "bill"}).to_csv("claims.csv", index=False)
+    return {"bill": 100 + seed} if seed % 2 else {"n": 0}
+
+class Desk:
+    def __init__(self, as_frame=False, seed=0):
+        self._as_frame, self._seed = as_frame, seed
+
+    def run(self):
+        self.served = 10 + self._seed
+        names = defaultdict(list, desk=["Ann", "Ann", "Bo"])
+        return pd.DataFrame(names) if self._as_frame else names
 """
 SIZES = [1, 2, 3, 5, 250]
 """One row, distinct names, repeated names, and too many names."""
@@ -32,6 +51,12 @@ SIZES = [1, 2, 3, 5, 250]
 def project(tmp_path_factory):
     with shared_project(tmp_path_factory, {"m.py": MODELS}):
         yield
+
+
+def runs_of(model, sizes, *settings, name=None):
+    seeds = (f"experiment.seeds={sizes}", f"experiment.replicates={len(sizes)}", "check_seed=false")
+    ran("--model", f"m.py:{model}", *seeds, *settings, name=name or model)
+    return quorumlab.load(name or model).to_frame()
 
 
 @pytest.mark.parametrize(
@@ -44,8 +69,7 @@ def project(tmp_path_factory):
     ],
 )
 def test_columns_and_rows_cover_all_runs(model, column, first_row, settings):
-    seeds = (f"experiment.seeds={SIZES}", f"experiment.replicates={len(SIZES)}", "check_seed=false")
-    ran("--model", f"m.py:{model}", *seeds, *settings, f"outcomes.paid=sum({column})", name=model)
+    runs_of(model, SIZES, *settings, f"outcomes.paid=sum({column})")
     costs = [pd.Series([2.0 + i for i in range(size)]) for size in SIZES]
     expected = {
         "paid": [each.sum() for each in costs],
@@ -57,3 +81,25 @@ def test_columns_and_rows_cover_all_runs(model, column, first_row, settings):
         assert runs[name].tolist() == pytest.approx(values, nan_ok=True), name
     assert runs[first_row].tolist()[:4] == pytest.approx([2, 2, 2, math.nan], nan_ok=True)
     assert column not in runs
+
+
+def test_table_without_rows_hides_no_column_of_the_others():
+    runs = runs_of("nested", [0, 2], "outcomes.paid=sum(claims.cost)", name="none")
+    assert runs["paid"].tolist() == [0, 5]
+
+
+def test_short_log_with_a_clock_is_a_course_like_the_others():
+    runs = runs_of("logged", [1, 2, 4, 5], "collect.file=log.csv", "outcomes.low=min(queue)")
+    assert runs[["low", "queue"]].to_numpy().T.tolist() == [[10] * 4, [10, 11, 13, 14]]
+
+
+def test_metric_with_the_name_of_a_column_stays():
+    runs = runs_of("billed", [1, 2, 3], "collect.file=claims.csv")
+    assert runs["bill"].tolist() == pytest.approx([101, math.nan, 103], nan_ok=True)
+
+
+@pytest.mark.parametrize("as_frame", ["false", "true"])
+def test_model_that_returns_only_names_gives_its_attributes(as_frame):
+    runs = runs_of("Desk", [1, 2], f"parameters.as_frame={as_frame}", name=f"desk-{as_frame}")
+    assert runs["served"].tolist() == [11, 12]
+    assert "ndim" not in runs
