@@ -7,10 +7,11 @@ places them. `figures/plotting` draws the same tables with Matplotlib.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 import altair as alt
+import pandas as pd
 
 from quorumlab.sim_core.figures.charts.assembly import as_chart, in_panels
 from quorumlab.sim_core.figures.charts.encodings import Encodings
@@ -18,6 +19,7 @@ from quorumlab.sim_core.figures.charts.layers import layers_of
 from quorumlab.sim_core.figures.charts.view_parts import (
     Spec,
 )
+from quorumlab.sim_core.figures.tables.axes import Axis, number_axis
 from quorumlab.sim_core.figures.tables.over_factors import MAX_DOTS
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import FigureTable
@@ -45,11 +47,11 @@ def draw(figure: Figure, source: Source) -> FigureChart:
 
 def chart_of(tables: Sequence[FigureTable]) -> FigureChart:
     """Return the chart of a figure, given the table of each of its outcomes."""
+    placements = [Placement(_with_ticks_along_intervals(table)) for table in tables]
     if len(tables) == 1:
-        return FigureChart(Placement(tables[0]).chart(), tables)
+        return FigureChart(placements[0].chart(), tables)
     # Each outcome has its own range of shades, and each category its own values.
     independent = ["fill"]
-    placements = [Placement(table) for table in tables]
     has_own_legend = any(len(table.entries) > 1 or not table.arrangement.colors for table in tables)
     if has_own_legend or any(placed.styles != placements[0].styles for placed in placements):
         independent += ["color", "strokeDash", "shape"]
@@ -57,6 +59,26 @@ def chart_of(tables: Sequence[FigureTable]) -> FigureChart:
     n_columns = 1 if any(table.arrangement.panels for table in tables) else 2
     resolve = {"scale": dict.fromkeys(independent, "independent")}
     return FigureChart(alt.concat(*panels, columns=n_columns, resolve=resolve), tables)
+
+
+def _with_ticks_along_intervals(table: FigureTable) -> FigureTable:
+    """Return a table whose logarithmic axes have ticks as far as Vega widens them for intervals."""
+    rows = table.rows
+    has_runs = "single_runs" in rows or table.run_rows is not None  # their range has the ticks
+    if table.kind not in ("curves", "pairs", "courses") or has_runs or not table.shows_intervals:
+        return table
+    x_axis = table.x_axis
+    if x_axis is not None and table.kind == "pairs":
+        x_axis = _spanning(x_axis, rows[["x", "x_low", "x_high"]])
+    y_axis = _spanning(table.y_axis, rows[["value", "low", "high"]])
+    return replace(table, x_axis=x_axis, y_axis=y_axis)
+
+
+def _spanning(axis: Axis, numbers: pd.DataFrame) -> Axis:
+    if axis.scale != "log":
+        return axis
+    drawn = numbers.to_numpy(float).clip(axis.least, axis.most).ravel()
+    return replace(axis, ticks=number_axis("", drawn, is_log=True).ticks)
 
 
 def _on_titled_scales(table: FigureTable) -> list[str]:

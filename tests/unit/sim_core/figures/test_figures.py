@@ -181,6 +181,14 @@ def test_logarithmic_axis_says_so():
     assert "fanout, log scale" in render_chart("c", chart).svg
 
 
+@pytest.mark.parametrize("points", [[1], [1, 2]], ids=["one mean", "close means"])
+def test_logarithmic_axis_has_ticks_along_the_intervals(points):
+    costs = [12, 15, 20, 23, 28, 31]  # 21.5, with an interval from about 14 to 29
+    runs = runs_of(lambda seed, a: {"y": costs[seed] + a / 100, "n": a + seed}, grid(a=points), 6)
+    svg = render_chart("c", chart_of(runs, x="n", y="y", log="y")).svg
+    assert all(f">{label}</text>" in svg for label in (15, 20, 25))
+
+
 def test_point_that_lacks_a_factor_has_one_curve():
     runs, table = experiment(
         [*grid(rule=["a"], fanout=[2], churn=[0], kind_of=["x", "y"]), FLOOD[0]]
