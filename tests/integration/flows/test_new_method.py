@@ -10,6 +10,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 from prefect.client.orchestration import get_client
+from prefect.client.schemas.sorting import ArtifactSort
 from streamlit.testing.v1 import AppTest
 
 import quorumlab
@@ -105,7 +106,8 @@ def test_bisection_runs_resumes_and_appears_in_every_output(tmp_path, monkeypatc
     assert low < math.sqrt(2) < high
 
     with get_client(sync_client=True) as client:
-        artifacts = [a.data for a in client.read_artifacts() if "root:" in (a.description or "")]
+        newest = client.read_artifacts(sort=ArtifactSort.CREATED_DESC)  # the first page has 200
+        artifacts = [a.data for a in newest if "root:" in (a.description or "")]
     with closing(sqlite3.connect("workspace/mlflow.db")) as mlflow:
         notes = mlflow.execute(
             "SELECT value FROM tags WHERE key = 'mlflow.note.content'"

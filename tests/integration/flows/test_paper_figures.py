@@ -19,6 +19,7 @@ import pytest
 from matplotlib import pyplot as plt
 from matplotlib.figure import Figure
 from prefect.client.orchestration import get_client
+from prefect.client.schemas.sorting import ArtifactSort
 from pypdf import PdfReader
 
 import quorumlab
@@ -415,7 +416,8 @@ def test_function_appears_in_prefect_and_mlflow():
     assert done.code == 0, done.out
     picture = Path("workspace/experiments/shown/plots/limit.png").read_bytes()
     with get_client(sync_client=True) as client:
-        artifacts = [str(each.data) for each in client.read_artifacts()]
+        newest = client.read_artifacts(sort=ArtifactSort.CREATED_DESC)  # the first page has 200
+        artifacts = [str(each.data) for each in newest]
     shown = f"{base64.b64encode(picture).decode()})\n\nWaits, and the \\<limit>."
     assert any(shown in text for text in artifacts)
     logged = [path for path in Path("workspace").rglob("limit.png") if "artifacts" in path.parts]

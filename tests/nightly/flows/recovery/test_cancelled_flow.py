@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from prefect.client.orchestration import get_client
+from prefect.client.schemas.filters import FlowRunFilter
 from prefect.settings import PREFECT_API_URL, temporary_settings
 from prefect.states import Cancelled
 
@@ -45,7 +46,7 @@ def test_cancelled_experiment_of_the_deployment_is_not_resumed(program, prefect_
 def expect_to_stay_cancelled(program, prefect_api, name):
     assert "resumed" in program.run("reconcile", "--dry-run", "--grace", "0").stdout
     with temporary_settings({PREFECT_API_URL: prefect_api}), get_client(sync_client=True) as client:
-        (run,) = (each for each in client.read_flow_runs() if each.name == name)
+        (run,) = client.read_flow_runs(flow_run_filter=FlowRunFilter(name={"any_": [name]}))
         client.set_flow_run_state(run.id, Cancelled(), force=True)
     assert program.run("reconcile", "--grace", "0").returncode == 0
     assert program.query("SELECT state FROM experiment") == [("interrupted",)]
