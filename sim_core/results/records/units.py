@@ -8,6 +8,7 @@ metric is left out with a warning.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
@@ -18,6 +19,8 @@ from quorumlab.sim_core.model_process.reading.units import (
     factors,
     is_known,
     quantity,
+    returned_quantity,
+    scaled,
 )
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings.metrics.meanings import Metric
@@ -123,6 +126,21 @@ def converted[Numbers: (float, NDArray[np.float64])](
     if factor is None:
         return numbers * float("nan")
     return numbers * float(factor.numerator) / float(factor.denominator)
+
+
+def cell_in(unit: str, cell: str | float | None) -> float | None:
+    """Return the number in a cell of a table, or None if it has none that converts to the unit.
+
+    >>> cell_in("ms", "2 s"), cell_in("ms", 3), cell_in("ms", "2 kg"), cell_in("", "fire")
+    (2000.0, 3.0, None, None)
+    """
+    if not isinstance(cell, str):
+        return None if cell is None or math.isnan(cell) else float(cell)
+    number = returned_quantity(cell)
+    if number is None or math.isnan(number):
+        return None
+    by_unit = common_factors([number], unit or number.unit)
+    return scaled(number, by_unit[number.unit]) if by_unit else None
 
 
 def converted_series(

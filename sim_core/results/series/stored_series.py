@@ -78,11 +78,12 @@ def series_of(
                 for name, values in series.items()
                 if (name not in record.meanings.columns if names is None else name in names)
             }
+            selected = converted_series(selected, record.stored.scales)
             if names and IN_TABLES in record.details:
                 from quorumlab.sim_core.results.tables.named_rows import series_in_tables
 
                 selected |= series_in_tables(ledger.workspace, record, names)
-            yield record, converted_series(selected, record.stored.scales)
+            yield record, selected
 
 
 def stored_series(

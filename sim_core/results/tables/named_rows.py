@@ -18,9 +18,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
+
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names, with_metrics
+from quorumlab.sim_core.results.records.units import cell_in
 from quorumlab.sim_core.runs.records.conditions import CLOCK, CONDITIONS
 from quorumlab.sim_core.runs.records.stored import IN_TABLES, descriptions
 from quorumlab.sim_core.runs.run_row import State
@@ -53,7 +56,9 @@ def series_in_tables(workspace: Path, run: RunRecord, names: Collection[str]) ->
             from quorumlab.sim_core.results.tables.run_tables import RunTables  # imports pandas
 
             tables = RunTables(workspace, [run], table)
-            series[name] = tables.read(tables.parts[0], [column])[column].to_numpy().astype(float)
+            cells = tables.read(tables.parts[0], [column])[column].to_pylist()
+            unit = run.meanings.of(name).unit
+            series[name] = np.array([cell_in(unit, cell) for cell in cells], dtype=float)
     return series
 
 
@@ -78,7 +83,8 @@ def _with_both_readings(records: list[RunRecord], tables: RunTables) -> list[Run
     known = set(metric_names([part.run for part in tables.parts]))
     is_nested = any(name.startswith(f"{tables.name}.") for name in known)
     prefix = f"{tables.name}." if is_nested else ""
-    columns = {stored_name(prefix + own_name(column)): column for column in numbers}
+    values = [*numbers, *strings[1:]]  # strings such as "5 ms" are numbers too
+    columns = {stored_name(prefix + own_name(column)): column for column in values}
     series = {
         name: each for name, each in columns.items() if strings and _gives(tables, each, name)
     }
@@ -97,11 +103,13 @@ def _with_both_readings(records: list[RunRecord], tables: RunTables) -> list[Run
             notes[part.run.number] = {IN_TABLES: places, CONDITIONS: note}
         if lacking and is_course:
             row = _last_row(tables, part)
-            last = {name: _number(row[column]) for name, column in lacking.items()}
+            last = {name: _number(part.run, name, row[column]) for name, column in lacking.items()}
             metrics[part.run.number] = under_own_names(last, taken=())
     for part in (part for part in tables.parts if notes and part.stored.rows == 1):
-        named = _named_metrics(_last_row(tables, part), strings[0], numbers)
-        metrics[part.run.number] = {prefix + name: value for name, value in named.items()}
+        named = _named_cells(_last_row(tables, part), strings[0], values)
+        metrics[part.run.number] = {
+            prefix + name: _number(part.run, prefix + name, cell) for name, cell in named.items()
+        }
 
     def further(run: RunRecord) -> Metrics:
         found = metrics.get(run.number, {})
@@ -117,7 +125,13 @@ def _gives(tables: RunTables, column: str, name: str) -> bool:
     """Return whether a metric is a column's last value, and not another result of the same name."""
     having = (part for part in tables.parts if name in part.run.metrics)
     part = max(having, key=lambda part: part.run.metrics[name] is not None, default=None)
-    return part is not None and part.run.metrics[name] == _number(_last_row(tables, part)[column])
+    if part is None:
+        return False
+    metric = part.run.metrics[name]
+    last = _number(part.run, name, _last_row(tables, part)[column])
+    if metric is None:  # in a table without rows, a column of strings gives such a metric too
+        return last is None and column in tables.strings_and_numbers()[1]
+    return last is not None and math.isclose(metric, last)
 
 
 def _is_course(tables: RunTables) -> bool:
@@ -132,20 +146,19 @@ def _last_row(tables: RunTables, part: Part) -> dict[str, Any]:
     return dict(rows[0]) if rows else dict.fromkeys(tables.schema.names)
 
 
-def _number(cell: Any) -> float | None:
-    return None if cell is None or math.isnan(cell) else float(cell)
+def _number(run: RunRecord, metric: str, cell: Any) -> float | None:
+    return cell_in(run.meanings.of(metric).unit, cell)
 
 
-def _named_metrics(row: dict[str, Any], label: str, columns: list[str]) -> Metrics:
-    """Return the names that the numbers of a row may have as metrics, within their table.
+def _named_cells(row: dict[str, Any], label: str, columns: list[str]) -> dict[str, Any]:
+    """Return the cells of a row by the names that they may have as metrics, within their table.
 
-    >>> _named_metrics({"kind": "fire", "paid": 2}, "kind", ["paid"])
-    {'paid.fire': 2.0, 'fire': 2.0}
+    >>> _named_cells({"kind": "fire", "paid": 2}, "kind", ["paid"])
+    {'paid.fire': 2, 'fire': 2}
     """
-    values = {own_name(column): _number(row[column]) for column in columns}
-    named = {f"{column}.{row[label]}": value for column, value in values.items()}
+    named = {f"{own_name(column)}.{row[label]}": row[column] for column in columns}
     if len(columns) == 1:
-        named |= {str(row[label]): value for value in values.values()}
+        named[str(row[label])] = row[columns[0]]
     return named
 
 

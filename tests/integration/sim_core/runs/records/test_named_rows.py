@@ -26,6 +26,10 @@ def indexed(seed=0):
 def written(seed=0):
     returned(seed).to_csv("claims.csv", index=False)
 
+def timed(seed=0):
+    delays = ["500 ms", "2 s", "250 ms", "1 s", "1 s"][:seed]
+    returned(seed).assign(cost=delays).to_csv("claims.csv", index=False)
+
 def logged(seed=0):
     log = [{"event": ["arrive", "leave"][i % 2], "time": i, "queue": 10 + i} for i in range(seed)]
     pd.DataFrame(log).to_csv("log.csv", index=False)
@@ -86,6 +90,12 @@ def test_columns_and_rows_cover_all_runs(model, column, first_row, settings):
 def test_table_without_rows_hides_no_column_of_the_others():
     runs = runs_of("nested", [0, 2], "outcomes.paid=sum(claims.cost)", name="none")
     assert runs["paid"].tolist() == [0, 5]
+
+
+def test_cells_with_units_are_converted_like_those_of_the_other_runs():
+    runs = runs_of("timed", [1, 2, 3, 5], "collect.file=claims.csv", "outcomes.paid=sum(cost)")
+    assert runs["paid"].tolist() == pytest.approx([500, 2_500, 2_750, 4_750])
+    assert runs["kind0"].tolist()[:3] == [500] * 3
 
 
 def test_short_log_with_a_clock_is_a_course_like_the_others():
