@@ -381,6 +381,8 @@ class PythonModel:
         has_data = bool(end.get("data_bytes")) and end.get("source") not in ("held", "any")
         returned = [started.value] if isinstance(started, Finished) else []
         has_data |= any(map(is_frame, reporters.values.values() if reporters else returned))
+        if not (reporters or has_data) and "" in report.empty_lists:  # as in a `defaultdict(list)`
+            has_data = any(isinstance(each, dict) and not each for each in returned)
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})
         elif not (metrics or report.counters.at_end or has_data):  # an empty counter has only zeros

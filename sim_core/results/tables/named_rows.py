@@ -88,7 +88,7 @@ def _with_both_readings(records: list[RunRecord], tables: RunTables) -> list[Run
     series = {
         name: each for name, each in columns.items() if strings and _gives(tables, each, name)
     }
-    is_course = _is_course(tables)
+    is_course = _is_course(tables, series)
     note = {} if is_course else {tables.name: {"strings": strings, "series": list(series)}}
     metrics: dict[int, Metrics] = {}
     notes: dict[int, dict[str, dict[str, Any]]] = {}
@@ -134,11 +134,17 @@ def _gives(tables: RunTables, column: str, name: str) -> bool:
     return last is not None and math.isclose(metric, last)
 
 
-def _is_course(tables: RunTables) -> bool:
-    """Return whether a table has a clock, and no run has found that its rows are conditions."""
-    return any(
-        CLOCK.fullmatch(column.name) or "time" in str(column.type) for column in tables.schema
-    ) and not any(tables.name in part.run.details.get(CONDITIONS, ()) for part in tables.parts)
+def _is_course(tables: RunTables, series: Collection[str]) -> bool:
+    """Return whether the runs with several rows have read a table as a course, and it has a clock.
+
+    The name of a column does not suffice, since `wait_time` is named like a clock too.
+    """
+    longer = [part.run for part in tables.parts if part.stored.rows > 1]
+    return (
+        any(name in run.metrics for run in longer for name in series)
+        and not any(tables.name in run.details.get(CONDITIONS, ()) for run in longer)
+        and any(CLOCK.fullmatch(each.name) or "time" in str(each.type) for each in tables.schema)
+    )
 
 
 def _last_row(tables: RunTables, part: Part) -> dict[str, Any]:

@@ -46,6 +46,9 @@ def queue(seed=0):
 def records(seed=0):
     return [{"cost": 2.0}] * seed
 
+def by_key(seed=0):
+    return defaultdict(list, {"cost": [2.0] * seed} if seed else {})
+
 def frame(seed=0):
     return pd.DataFrame(records(seed))
 
@@ -117,6 +120,7 @@ def test_sum_of_no_items_is_zero(sizes):
     ("name", "arguments"),
     [
         ("records", ("m.py:records", "outcomes.total=sum(cost)")),
+        ("by_key", ("m.py:by_key", "outcomes.total=sum(cost)")),
         ("frame", ("m.py:frame", "outcomes.total=sum(cost)")),
         ("script", ("script.py", "collect.attributes=[costs]", "outcomes.total=sum(costs)")),
     ],

@@ -30,6 +30,9 @@ def timed(seed=0):
     delays = ["500 ms", "2 s", "250 ms", "1 s", "1 s"][:seed]
     returned(seed).assign(cost=delays).to_csv("claims.csv", index=False)
 
+def stations(seed=0):
+    return pd.DataFrame({"station": list("ABC")[:seed], "wait_time": [9.0, 4, 7][:seed]})
+
 def logged(seed=0):
     log = [{"event": ["arrive", "leave"][i % 2], "time": i, "queue": 10 + i} for i in range(seed)]
     pd.DataFrame(log).to_csv("log.csv", index=False)
@@ -101,6 +104,12 @@ def test_cells_with_units_are_converted_like_those_of_the_other_runs():
 def test_short_log_with_a_clock_is_a_course_like_the_others():
     runs = runs_of("logged", [1, 2, 4, 5], "collect.file=log.csv", "outcomes.low=min(queue)")
     assert runs[["low", "queue"]].to_numpy().T.tolist() == [[10] * 4, [10, 11, 13, 14]]
+
+
+def test_column_that_is_only_named_like_a_clock_has_no_last_value():
+    runs = runs_of("stations", [1, 3], "outcomes.total=sum(wait_time)")
+    assert runs["total"].tolist() == [9, 20]
+    assert "wait_time" not in runs
 
 
 def test_metric_with_the_name_of_a_column_stays():
