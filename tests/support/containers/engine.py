@@ -114,7 +114,7 @@ def end_monitors(folder):
     """End the `conmon` of each `exec` in this store. Minutes later, it would mount the store again."""
     monitors = [
         process
-        for process in psutil.process_iter(["name", "cmdline"])
+        for process in psutil.process_iter(["name", "cmdline"], ad_value=())  # a zombie has none
         if process.info["name"] == "conmon" and f"{folder}/store" in process.info["cmdline"]
     ]
     for process in monitors:
