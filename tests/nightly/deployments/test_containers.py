@@ -123,9 +123,9 @@ def test_sweep_from_the_form_survives_a_killed_worker_and_a_restart_of_postgresq
     group = json.dumps([points[0].info.experiment_id])
     page.goto(f"{MLFLOW}/#/compare-runs?runs={runs}&experiments={group}")
     expect(page.get_by_role("row", name="share 0.1 0.5")).to_be_attached()
-    # The page takes the first metric that the server lists, and PostgreSQL lists them unsorted.
-    metric = re.compile("^(Outcome|Result)/richest")
-    expect(page.locator("svg:visible").get_by_text(metric).first).to_be_visible()
+    expect(page.get_by_role("link", name="Outcome/richest.mean", exact=True)).to_be_attached()
+    # The plot takes the first metric that the server lists, which with PostgreSQL may be any.
+    expect(page.locator("svg:visible").get_by_text("parameters.share").first).to_be_visible()
 
 
 def test_worker_joins_the_new_head_after_a_restart_of_ray(compose):
