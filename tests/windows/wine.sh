@@ -28,6 +28,8 @@ export WINEPREFIX=$top/wine WINEDEBUG=${WINEDEBUG:--all} WINEPATH='C:\python;C:\
 export WINEDLLOVERRIDES='mscoree=;mshtml=;winemenubuilder.exe=;winedbg.exe=;ucrtbase=n,b'
 export PREFECT_SERVER_ANALYTICS_ENABLED=false DO_NOT_TRACK=true
 export MLFLOW_DISABLE_TELEMETRY=true GX_ANALYTICS_ENABLED=false
+# On some processors, the kernel that NumPy's OpenBLAS chooses crashes here with large matrices.
+export OPENBLAS_CORETYPE=Sandybridge
 export PATH=$top/bin:$PATH LC_ALL=C.UTF-8
 unset PYTHONDONTWRITEBYTECODE PYTHONPATH
 mkdir -p "$WINEPREFIX"
