@@ -57,7 +57,9 @@ def test_sweep_is_carried_out_with_its_ledger_in_postgresql(composed: Composed) 
         "SELECT state_type FROM flow_run JOIN flow ON flow.id = flow_id WHERE flow.name = 'sweep'"
     )
     assert query(composed, "prefect", states) == [("COMPLETED",)]
-    assert query(composed, "mlflow", "SELECT DISTINCT status FROM runs") == [("FINISHED",)]
+    # On a slow machine, the experiment has also had a live run, which is deleted by now.
+    statuses = "SELECT DISTINCT status FROM runs WHERE lifecycle_stage = 'active'"
+    assert query(composed, "mlflow", statuses) == [("FINISHED",)]
     assert list(Path(composed.places["/artifacts"]).rglob("report.html"))
 
 
