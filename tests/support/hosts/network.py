@@ -7,8 +7,10 @@ import os
 import shutil
 import subprocess
 import sys
+import sysconfig
 import time
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 import psutil
@@ -47,6 +49,18 @@ def expect_programs(*names):
         pytest.skip("test hosts need the right to make namespaces")
 
 
+@cache
+def compile_ray():
+    """Write the bytecode of Ray's agent, which the hosts' user may not do.
+
+    Without it, the agent needs twice as long to start, and a raylet waits only 15 s for it.
+    """
+    names = "ray aiohttp google grpc opencensus opentelemetry prometheus_client pydantic wcwidth"
+    folders = [Path(sysconfig.get_path("purelib"), name) for name in names.split()]
+    unused = "/ray/(air|data|llm|rllib|serve|train|tune)/"
+    subprocess.run([sys.executable, "-m", "compileall", "-qq", "-x", unused, *folders], check=True)
+
+
 class Hosts:
     """The first host has the switch."""
 
@@ -76,6 +90,7 @@ class Hosts:
                 (folder / "etc" / file).write_text(text)
 
     def boot(self):
+        compile_ray()
         kept = self.folder, ROOT, sys.prefix, sys.base_prefix
         for name in self.names:
             command = ["unshare", *NAMESPACES, "--kill-child", "--mount-proc", "bash", "-ec", BOOT]
