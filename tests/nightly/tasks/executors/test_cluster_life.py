@@ -87,6 +87,7 @@ def test_only_a_node_on_this_machine_has_the_commands_environment(project, monke
         cluster.kill(node)
         far = project("far", cluster, OF_COMMAND=SECRET)
         cluster.add_node(hidden=far.folder)
+        cluster.await_loss()  # otherwise the command would count on the first node, and wait
         refused = far.sweep(2, 0, ON_CLUSTER)  # without the variable, the runs would differ
         said = "".join(refused.communicate(timeout=PATIENCE_SECONDS))
         assert (refused.returncode, "$OF_COMMAND" in said, SECRET in said) == (3, True, False), said
