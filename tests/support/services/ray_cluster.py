@@ -125,13 +125,10 @@ class RayCluster:
         """Kill a node and all its processes."""
         kill_everything(node)
 
-    def await_loss(self) -> None:
-        """Wait until the head has noticed that a node was killed, which takes it some seconds."""
+    def has_lost_a_node(self) -> bool:
+        """Return whether the head has noticed that a node was killed, which takes it some seconds."""
         log = self.folder / "session_latest/logs/gcs_server.out"
-        end = time.monotonic() + PATIENCE_SECONDS
-        while "has been marked dead" not in log.read_text():
-            assert time.monotonic() < end, log.read_text()
-            time.sleep(POLL_SECONDS)
+        return "has been marked dead" in log.read_text()
 
     def stop(self) -> None:
         """Stop the cluster."""

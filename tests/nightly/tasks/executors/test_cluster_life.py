@@ -6,6 +6,7 @@ import time
 import psutil
 import pytest
 
+from tests.support.hosts.network import wait_until
 from tests.support.services.ray_cluster import PATIENCE_SECONDS, ray_cluster
 from tests.support.services.receivers import receiving
 from tests.support.services.timed_project import QUICK, TimedProject, files_with, install_plugin
@@ -87,7 +88,7 @@ def test_only_a_node_on_this_machine_has_the_commands_environment(project, monke
         cluster.kill(node)
         far = project("far", cluster, OF_COMMAND=SECRET)
         cluster.add_node(hidden=far.folder)
-        cluster.await_loss()  # otherwise the command would count on the first node, and wait
+        wait_until(cluster.has_lost_a_node)  # otherwise the command would count on the first node
         refused = far.sweep(2, 0, ON_CLUSTER)  # without the variable, the runs would differ
         said = "".join(refused.communicate(timeout=PATIENCE_SECONDS))
         assert (refused.returncode, "$OF_COMMAND" in said, SECRET in said) == (3, True, False), said
