@@ -79,9 +79,11 @@ oracle: setup-dev  ## run MODELS (2000) generated models by hand and through quo
 sequences: setup-dev  ## run SEQUENCES (2000) random sequences of commands, starting at SEED (1): finished results never change
 	@$(BIN)/python -m tests.support.command_oracle $(SEQUENCES) $(SEED) --processes $(WORKERS)
 
-check: setup-dev  ## format, lint, types, layers, security, documentation
+check: setup-dev  ## format, lint, workflows, types, layers, security, documentation
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
+	@$(BIN)/check-jsonschema --builtin-schema github-workflows .github/workflows/*
+	@$(BIN)/check-jsonschema --builtin-schema github-actions .github/actions/*/action.yml
 	@$(BIN)/mypy
 	@deployments/check_systems.sh $(SYSTEMS)
 	@$(BIN)/lint-imports
