@@ -1,25 +1,40 @@
-"""Check that a model's stored runs still hold, where their files cannot tell.
+"""Check that a model's stored runs are still valid, where the hashes of their inputs cannot tell.
 
-`prepare` (`flows/launching/launch.py`) asks this of each named plan. A user's model refuses to add runs under a
-changed environment variable, and may name a stored run to repeat (`user_models/running/repeated_run.py`). If the
-repeat differs, the plan gets another code hash, and so reuses nothing.
+`prepare` (`flows/launching/launch.py`) asks this of each named plan. A user's model refuses to add runs
+under a changed environment variable. The data of a server, and what another program reads, have no hash.
+A connection from Python is observed, but nothing shows whether a program has made one. So:
 
-Two cases keep their runs. A command that only draws a finished study in another way repeats none. And an
-experiment that lacks runs goes on if two repeats differ from each other too, as those of a program without
-a seed do. It could otherwise never be resumed.
+| The command | Runs that have used a server | Runs that have started a program |
+|---|---|---|
+| shows its finished experiment in another way | are reused | are reused |
+| resumes its unfinished experiment | are checked | are checked |
+| does anything else | are simulated again | are checked |
+
+The check repeats one stored run of each point, since a change may affect a single point. It also follows
+a change of an `incidental` variable (`read_variables.py`). If a repeat differs, the plan gets another
+code hash, and so reuses nothing. But an experiment that lacks runs goes on if two repeats differ from each
+other too, as those of a program that seeds itself do. It could otherwise never be resumed.
+
+Repeats run one after the other in the driver. So where they would be a large part of the stored runs,
+the workers simulate all again. A resumed or adaptive study would lose its progress by that, and repeats
+a sample of its points.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any
+from itertools import groupby
+from typing import TYPE_CHECKING, Any
 
+from quorumlab.flows.launching.work_left import may_simulate
 from quorumlab.flows.stored.plan import stored_plan, stored_spec
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.run_row import State
@@ -27,7 +42,11 @@ from quorumlab.sim_core.runs.same_run import RunContent, compare_contents
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.stages.name import NamedPlan
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.user_models.reuse.stored_use import UncheckedRun
 
 DRAWING = {
     **dict.fromkeys(
@@ -37,8 +56,19 @@ DRAWING = {
     "experiment": {"title"},
 }
 """The settings that say how results are shown."""
-REPEATING = "one stored run is repeated, since it may depend on a server, a program or a library"
-DIFFERS = "it gives other numbers now, so all runs are simulated again"
+MAX_REPEATS = 50
+MAX_SHARE_REPEATED = 0.1
+"""More than `MAX_REPEATS` runs are repeated only if they are at most this share of the stored ones."""
+REDRAWN = (
+    "the stored runs are shown again, with the data that a server gave them then. "
+    "To simulate with today's data, set fresh=true"
+)
+USES_SERVER = "the model connects to a server, whose data may have changed, so no run is reused"
+REPEATING = (
+    "one stored run is repeated for {}, since it may depend on a server, a program or a library"
+)
+TOO_MANY = "the stored runs may depend on a program's data. All are simulated again, which is faster than a check of each point"
+DIFFERS = "a repeated run gives other numbers now, so all runs are simulated again"
 Say = Callable[[str], None]
 
 
@@ -77,10 +107,10 @@ def renewals(named: NamedPlan, say: Say) -> dict[str, dict[str, str]]:
     found = {}
     with opened(named.config.workspace) as (_, ledger):
         for settings in _one_of_each_version(named):
-            if _has_changed(ledger, named, settings, say):
+            if reason := _why_not_reused(ledger, named, settings, say):
                 from quorumlab.sim_core.user_models.running.repeated_run import renewed_version
 
-                say(DIFFERS)
+                say(reason)
                 version = renewed_version(settings)
                 found[settings.frozen] = {"code": version.code, "frozen": version.id}
     return found
@@ -105,40 +135,88 @@ def _one_of_each_version(named: NamedPlan) -> list[Any]:
     return list({vars(each)["frozen"]: each for each in named.plan.configs}.values())
 
 
-def _has_changed(ledger: Ledger, named: NamedPlan, settings: Any, say: Say) -> bool:
-    from quorumlab.sim_core.user_models.reuse.stored_use import runs_to_repeat
+def _why_not_reused(ledger: Ledger, named: NamedPlan, settings: Any, say: Say) -> str | None:
+    """Apply the table of the module's docstring to the stored runs of one version."""
+    from quorumlab.sim_core.user_models.reuse import stored_use
     from quorumlab.sim_core.user_models.settings.external import name_of
 
-    candidates = runs_to_repeat(ledger, settings.code, name_of(settings.program))
-    if not candidates or _only_draws(ledger, named):
+    version = ledger, settings.code, name_of(settings.program)
+    runs = stored_use.unchecked_runs(*version)
+    needs_no_run = not may_simulate(named)
+    if needs_no_run:
+        runs = [run for run in runs if run.experiment == named.name]
+    uses_server = any(run.uses_server for run in runs)
+    if runs and needs_no_run and _is_shown_differently(named):
+        if uses_server:
+            say(REDRAWN)
+        return None
+    resumes = _resumes(named)
+    if not resumes and (
+        uses_server or (not needs_no_run and stored_use.has_checkpoint_with_server(*version))
+    ):
+        return USES_SERVER
+    if not runs:
+        return None
+    is_adaptive = method_of(named.config).traits.is_adaptive
+    if not is_adaptive:  # otherwise a later round may ask for any run
+        wanted = set(named.plan.runs.run_keys())
+        # A new point may start from the stored warm-up of another.
+        runs = [run for run in runs if run.run_key in wanted] or runs[:1]
+    firsts = _first_of_each_point(runs)
+    limit = max(MAX_REPEATS, MAX_SHARE_REPEATED * len({run.run_key for run in runs}))
+    if len(firsts) <= limit:
+        say(REPEATING.format("each point"))
+        return DIFFERS if _any_differs(ledger, named, settings, firsts) else None
+    if not (resumes or is_adaptive) and any(run.reaches_out for run in runs):
+        return TOO_MANY
+    sample = firsts[:: math.ceil(len(firsts) / MAX_REPEATS)]
+    say(REPEATING.format(f"{len(sample)} of {len(firsts):,} points"))
+    return DIFFERS if _any_differs(ledger, named, settings, sample) else None
+
+
+def _resumes(named: NamedPlan) -> bool:
+    use = named.use
+    if use is None or use.existing is None or use.way not in (Way.SAME, Way.EXTEND):
         return False
+    return use.existing.state != State.FINISHED or (use.way == Way.SAME and not named.is_complete)
+
+
+def _first_of_each_point(runs: Sequence[UncheckedRun]) -> list[UncheckedRun]:
+    """Return one run of each point, sorted by experiment. Experiments that share it give it once."""
+    firsts = {(run.experiment, run.point): run for run in reversed(runs)}
+    return sorted({run.run_key: run for run in firsts.values()}.values())
+
+
+def _any_differs(
+    ledger: Ledger, named: NamedPlan, settings: Any, runs: Sequence[UncheckedRun]
+) -> bool:
     from quorumlab.sim_core.user_models.running.repeated_run import repeated
 
-    wanted = set(named.plan.runs.run_keys())
-    for name, key in sorted(candidates, key=lambda pair: pair[1] not in wanted):
+    goes_on = named.use is not None and named.use.way in (Way.SAME, Way.EXTEND)
+    goes_on = goes_on and not named.is_complete
+    for name, group in groupby(runs, lambda run: run.experiment):
         experiment = ledger.experiment(name)
         assert experiment is not None
-        (row,) = ledger.runs_of(name, keys=[key])
-        if (spec := stored_spec(stored_plan(ledger, experiment, [row]), row)) is not None:
-            break
-    else:  # today's code gives these runs other keys, so none of them is reused
-        return False
-    say(REPEATING)
-    folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
-    stored = RunContent.of_result(row.summary or {}, row.details, folder)
-    again = repeated(spec, settings)
-    if not compare_contents(replace(stored, head=row.ledger_head), again).differences:
-        return False
-    goes_on = name == named.name and not named.is_complete
-    return not (goes_on and compare_contents(again, repeated(spec, settings)).differences)
+        rows = ledger.runs_of(name, keys=[run.run_key for run in group])
+        plan = stored_plan(ledger, experiment, rows)
+        for row in rows:
+            if (spec := stored_spec(plan, row)) is None:
+                continue  # today's code gives this run another key, so it is not reused
+            folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+            stored = RunContent.of_result(row.summary or {}, row.details, folder)
+            again = repeated(spec, settings)
+            if compare_contents(replace(stored, head=row.ledger_head), again).differences:
+                return not (
+                    goes_on and compare_contents(again, repeated(spec, settings)).differences
+                )
+    return False
 
 
-def _only_draws(ledger: Ledger, named: NamedPlan) -> bool:
-    """Return whether a finished experiment has the same runs, and has shown them in another way."""
-    same = [e for e in ledger.experiments() if (e.key, e.state) == (named.plan.key, State.FINISHED)]
-    if not same:
+def _is_shown_differently(named: NamedPlan) -> bool:
+    """Return whether the plan's own experiment has finished, and has shown its runs in another way."""
+    last = None if named.use is None else named.use.existing
+    if last is None or last.state != State.FINISHED:
         return False
-    last = max(same, key=lambda each: (each.name == named.name, each.updated_at))
     functions = named.config.figure_functions.values()
     files = (project_folder() / function.rpartition(":")[0] for function in functions)
     is_edited = any(file.exists() and file.stat().st_mtime > last.updated_at for file in files)

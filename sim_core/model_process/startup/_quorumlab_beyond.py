@@ -4,7 +4,7 @@
     dict(os.environ)                   VARIABLE "=*"
     the package `solver` reads TAX     VARIABLE "solver=TAX"
     os.system("fit --tax $TAX")        VARIABLE "=TAX"      REACHES_OUT
-    urlopen(address)                                        REACHES_OUT
+    urlopen(address)                                        REACHES_OUT SERVER
 
 Python raises no audit event for a variable. But every way to read one passes the name through
 `os.environ.encodekey`, and every loop passes it through `decodekey`. `VariableWatch` replaces these two
@@ -47,12 +47,18 @@ SELF_CONTAINED = frozenset((
 """Libraries whose own variables and helper programs configure the library, and are no data of a model."""
 ASK_THIS_MACHINE = ("platform", "uuid", "ctypes.util", "multiprocessing")
 """Modules of Python whose programs and sockets bring no data."""
+SERVER = "server"
+"""The name in a note `REACHES_OUT` if the process has connected to a server."""
 COMPILED_CLIENTS = frozenset((
     "psycopg", "psycopg2", "MySQLdb", "mariadb", "_mysql_connector", "pyodbc", "pymssql", "oracledb",
-    "cx_Oracle", "adbc_driver_manager", "connectorx", "duckdb", "grpc", "pycurl", "zmq", "uvloop",
-    "pyarrow._s3fs", "pyarrow._flight", "rpy2", "jpype", "juliacall", "matlab",
+    "cx_Oracle", "connectorx", "pycurl",
 ))  # fmt: skip
-"""Modules that reach a server or another language without an audit event. Their import counts."""
+"""Modules that connect to a server without an audit event. Their import counts as a connection."""
+LIKE_PROGRAMS = frozenset((
+    "adbc_driver_manager", "duckdb", "grpc", "zmq", "uvloop", "pyarrow._s3fs", "pyarrow._flight",
+    "rpy2", "jpype", "juliacall", "matlab",
+))  # fmt: skip
+"""Modules that can connect unobserved, but are mostly loaded for local work. They count as programs."""
 STARTS_THE_MODEL = "quorumlab_worker.kinds.commands"
 """The module that starts a model which is a command or a program."""
 CONNECTS = ("socket.connect", "socket.sendto")

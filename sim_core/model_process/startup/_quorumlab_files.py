@@ -198,7 +198,7 @@ class Watch:
 
     def _on_reaching_out(self, event: str, arguments: tuple[Any, ...], frame: Any) -> None:
         if beyond.may_bring_data(frame):
-            self.note(use.REACHES_OUT, "")
+            self.note(use.REACHES_OUT, beyond.SERVER if event in beyond.CONNECTS else "")
         if event in ("os.system", "subprocess.Popen"):
             for name in beyond.names_in_command(arguments[0 if event == "os.system" else 1]):
                 self.note(use.VARIABLE, f"={name}")
@@ -226,7 +226,10 @@ class Watch:
             self._note_access(compiled_file, os.O_RDONLY)
         if use.may_open_files(module, compiled_file):
             self.note(use.UNSEEN, module)
-        if not beyond.COMPILED_CLIENTS.isdisjoint((module, module.partition(".")[0])):
+        names = module, module.partition(".")[0]
+        if not beyond.COMPILED_CLIENTS.isdisjoint(names):
+            self.note(use.REACHES_OUT, beyond.SERVER)
+        elif not beyond.LIKE_PROGRAMS.isdisjoint(names):
             self.note(use.REACHES_OUT, "")
 
     def _on_listing(self, folder: Any, frame: Any) -> None:

@@ -11,7 +11,7 @@ values that this process has inherited, and each result and checkpoint stores th
 
 `incidental` has one hash over the variables that probably change no result: those that a library has
 read, those that describe the machine or the session, and the credentials and the copied environment of a
-run that reaches a server or a program. If one has changed, a repeated run decides (`repeated_run.py`).
+run that reaches a server or a program. If one has changed, repeated runs decide (`flows/stored/runs_check.py`).
 
 A value may be a short password. So the hash is slow and salted with the name, it never enters a code hash,
 and an archive has `WITHHELD` in its place.
@@ -28,7 +28,7 @@ from functools import lru_cache
 from typing import Any
 
 from quorumlab.sim_core.model_interface.details import Details
-from quorumlab.sim_core.model_process.startup._quorumlab_beyond import ALL
+from quorumlab.sim_core.model_process.startup._quorumlab_beyond import ALL, SERVER
 from quorumlab.sim_core.model_process.startup._quorumlab_use import (
     REACHES_OUT,
     VARIABLE,
@@ -72,7 +72,8 @@ def record_of(
         copied: The names in `env_copy`.
         package: The installed package whose code is the model itself, if there is one.
     """
-    reaches_out = f"{REACHES_OUT}:" in events
+    uses_server = f"{REACHES_OUT}:{SERVER}" in events
+    reaches_out = uses_server or f"{REACHES_OUT}:" in events
     inputs = set()
     incidental = set()
     for event in events:
@@ -90,7 +91,9 @@ def record_of(
     record: Details = {}
     if inputs:
         record["variables"] = {name: hash_of(name, inherited) for name in sorted(inputs)}
-    if reaches_out:  # a run is repeated in any case
+    if uses_server:
+        record["uses_server"] = True
+    if reaches_out:  # such runs are checked in any case
         record["reaches_out"] = True
     elif names := "=".join(sorted(incidental - inputs)):
         record["incidental"] = {names: hash_of(names, inherited)}

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from sqlalchemy import ColumnElement, Text, cast, exists, func, select
 
@@ -23,12 +23,16 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.process.read_variables import changed_variables, in_words
-from quorumlab.sim_core.versions.use import Contents, Record, UsedFiles
+from quorumlab.sim_core.versions.use import Contents, UsedFiles
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.user_models.process.responses.resuming import Saved
 
 CODE_HASH, PROGRAM = (RUNS.c.config[key].as_string() for key in ("code", "program"))
 USED, INPUTS = (cast(SUMMARIES.c.details[key], Text) for key in ("used", "inputs"))
-VARIABLES, INCIDENTAL, REACHES_OUT = (
-    cast(SUMMARIES.c.details[key], Text) for key in ("variables", "incidental", "reaches_out")
+VARIABLES, INCIDENTAL, REACHES_OUT, USES_SERVER = (
+    cast(SUMMARIES.c.details[key], Text)
+    for key in ("variables", "incidental", "reaches_out", "uses_server")
 )
 RESULTS = RUNS.join(SUMMARIES, RUNS.c.id == SUMMARIES.c.run)
 
@@ -65,7 +69,7 @@ def likely_code_hashes(ledger: Ledger, contents: Contents, program: str) -> list
 
 def used_in_version(ledger: Ledger, code_hash: str, program: str) -> UsedFiles:
     """Return what a program's begun runs have used of their version. Their `inputs` are not read."""
-    saved = list(_at_checkpoints(ledger, code_hash, program))
+    saved = [each.used for each in _at_checkpoints(ledger, code_hash, program)]
     texts = select(USED).select_from(RESULTS).where(_of(code_hash, program)).distinct()
     with ledger.reading() as connection:
         finished = [_parsed(text) for text in connection.execute(texts).scalars()]
@@ -95,32 +99,46 @@ def changed_variables_of(
     return list(map(in_words, changed_variables(records)))
 
 
-def runs_to_repeat(ledger: Ledger, code_hash: str, program: str) -> list[tuple[str, str]]:
-    """Return the experiment and key of results that only a repeat can confirm, the latest first.
+class UncheckedRun(NamedTuple):
+    """A finished run that may depend on data of which the ledger has no hash."""
 
-    There is one for each point of each experiment.
+    experiment: str
+    point: int
+    run_key: str
+    reaches_out: bool
+    """False if only a variable of a library has changed."""
+    uses_server: bool
+
+
+def unchecked_runs(ledger: Ledger, code_hash: str, program: str) -> list[UncheckedRun]:
+    """Return the runs that have used a server, a program, or an incidental variable that has changed.
+
+    A run is listed for each experiment that has it. First replicates come first.
     """
     links = EXPERIMENT_RUNS.c
     is_linked = (links.run == RUNS.c.id) & (links.horizon == SUMMARIES.c.horizon)
-    runs = (
-        select(
-            *(links.experiment, links.point, RUNS.c.id, RUNS.c.run_key),
-            *(REACHES_OUT.label("reaches_out"), INCIDENTAL.label("incidental")),
-        )
+    query = (
+        select(links.experiment, links.point, RUNS.c.run_key, REACHES_OUT, USES_SERVER, INCIDENTAL)
         .select_from(RESULTS.join(EXPERIMENT_RUNS, is_linked))
         .where(_of(code_hash, program), links.run_state == State.FINISHED)
-        .where((REACHES_OUT != "null") | (INCIDENTAL != "null"))
-        .subquery()
-        .c
+        .order_by(links.replicate, RUNS.c.id, links.experiment)
     )
-    query = select(runs.experiment, func.min(runs.run_key), runs.reaches_out, runs.incidental)
-    query = query.group_by(runs.experiment, runs.point, runs.reaches_out, runs.incidental)
+    texts = select(INCIDENTAL).select_from(RESULTS).where(_of(code_hash, program)).distinct()
     with ledger.reading() as connection:
-        rows = connection.execute(query.order_by(func.max(runs.id).desc())).all()
-    changed = {
-        text for text in {row.incidental for row in rows} if changed_variables([_parsed(text)])
-    }
-    return [(name, key) for name, key, reaches, text in rows if _parsed(reaches) or text in changed]
+        records = connection.execute(texts).scalars()
+        changed = [text for text in records if changed_variables([_parsed(text)])]
+        rows = connection.execute(query.where((REACHES_OUT != "null") | INCIDENTAL.in_(changed)))
+        return [
+            UncheckedRun(name, point, key, bool(_parsed(reaches)), bool(_parsed(server)))
+            for name, point, key, reaches, server, _ in rows
+        ]
+
+
+def has_checkpoint_with_server(ledger: Ledger, code_hash: str, program: str) -> bool:
+    """Return whether an interrupted run had connected to a server before its last checkpoint."""
+    return any(
+        each.beyond.get("uses_server") for each in _at_checkpoints(ledger, code_hash, program)
+    )
 
 
 def _distinct(
@@ -143,25 +161,26 @@ def _parsed(text: str | None) -> dict[str, Any]:
     return json.loads(text or "null") or {}
 
 
-def _at_checkpoints(ledger: Ledger, code_hash: str, program: str) -> Iterator[Record]:
-    """Yield the records of the runs that have steps beyond their last result."""
+def _at_checkpoints(ledger: Ledger, code_hash: str, program: str) -> Iterator[Saved]:
+    """Yield the last checkpoints of the runs that have steps beyond their last result."""
     has_result = exists().where(SUMMARIES.c.run == RUNS.c.id, SUMMARIES.c.horizon >= RUNS.c.steps)
     begun = select(RUNS.c.id, RUNS.c.run_key, RUNS.c.steps).where(RUNS.c.steps > 0, ~has_result)
     with ledger.reading() as connection:
         runs = connection.execute(begun.where(_of(code_hash, program))).all()
     places = ledger.checkpoints_of([run.id for run in runs]) if runs else {}
     for run, key, steps in runs:
-        place = dict(places[run]).get(steps)
-        yield {} if place is None else _saved_record(ledger, key, place)
+        yield _saved(ledger, key, dict(places[run]).get(steps))
 
 
-def _saved_record(ledger: Ledger, key: str, place: Stored) -> Record:
+def _saved(ledger: Ledger, key: str, place: Stored | None) -> Saved:
     model = load_model("external")
     folder = CheckpointFolder(Workspace(ledger.workspace).checkpoints)
     from quorumlab.sim_core.user_models.process.responses.resuming import Saved
 
+    if place is None:
+        return Saved()
     try:
         content = verified(folder.read(place), key, model, place.name)
-        return Saved.of(decode(content, key, model).state).used
+        return Saved.of(decode(content, key, model).state)
     except CheckpointMismatch:  # the run says so when it starts over
-        return {}
+        return Saved()

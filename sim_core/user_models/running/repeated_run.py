@@ -1,13 +1,7 @@
-"""Repeat one stored run, to see whether what the runs took from beyond their files is still the same.
+"""Repeat a stored run with today's data, and give a model whose data have changed a new code hash.
 
 No record shows a change behind a URL, in a database, or in the libraries and variables of another
-program. So a run notes only that it has *reached out* (`model_process/startup/_quorumlab_beyond.py`).
-Before a command reuses or adds to runs of such a code hash, one of them is executed again. If it differs,
-the model gets a new code hash, as with `fresh=true`. All runs of one code hash have therefore seen the same
-data, as far as one run can tell. The same happens if an `incidental` variable has changed
-(`read_variables.py`). A model that has done neither costs one query.
-
-`flows/stored/runs_check.py` decides when this is due, and plans the experiment again.
+program. `flows/stored/runs_check.py` decides which runs are repeated, and when the code hash is replaced.
 """
 
 from __future__ import annotations

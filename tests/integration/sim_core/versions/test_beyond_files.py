@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab.flows.stored import runs_check
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models.process import pool
 from tests.support.commands.inline import call
@@ -105,55 +106,131 @@ def test_variable_of_a_library_counts_only_if_a_repeat_differs(tmp_path, monkeyp
 
 @pytest.fixture
 def server():
+    """A server with a price for each town. The model `m.py:f` returns that of the town `x`."""
+
     class Price(BaseHTTPRequestHandler):
         def do_GET(self):
             self.server.n_requests += 1
-            self.send_response(200 if self.server.price else 500)
+            price = self.server.prices.get(self.path[1:])
+            self.send_response(200 if price else 500)
             self.end_headers()
-            self.wfile.write(str(self.server.price).encode())
+            self.wfile.write(str(price).encode())
 
         def log_message(self, *_):
             pass
 
     with HTTPServer(("127.0.0.1", 0), Price) as found:
-        found.price, found.n_requests = 1, 0
+        found.prices, found.n_requests = {"1": 10, "2": 20, "3": 30}, 0
         threading.Thread(target=found.serve_forever, args=(0.01,), daemon=True).start()
         address = f"http://127.0.0.1:{found.server_port}"
         opener = "from urllib.request import ProxyHandler, build_opener"
-        function(f"x + int(build_opener(ProxyHandler({{}})).open('{address}').read())", opener)
+        function(f"int(build_opener(ProxyHandler({{}})).open(f'{address}/{{x}}').read())", opener)
         yield found
         found.shutdown()
 
 
-def test_one_run_shows_whether_a_server_has_other_data(server):
-    sweep = ("-m", "parameters.x=10,20")
-    assert result(*sweep, name="a") == ([11, 21], False)
+TOWNS = ("-m", "parameters.x=1,2,3")
+UNOBSERVED = (
+    """python -I -c "import runpy; print('result:', runpy.run_path('m.py')['f']({x}))" {seed}"""
+)
+"""The same model as a program whose connections quorumlab cannot see."""
+
+
+def stored_results(name):
+    runs = json.loads(Path("workspace/experiments", name, "summary.json").read_text())["runs"]
+    return sorted(run["metrics"]["result"] for run in runs)
+
+
+@pytest.mark.parametrize("second", ["a", "b"])
+def test_finished_runs_that_have_used_a_server_are_not_reused(server, second):
+    assert result(*TOWNS, name="a") == ([10, 20, 30], False)
+    server.prices["2"] = 500
+    assert result(*TOWNS, name=second) == ([10, 500, 30], False)
+
+
+def test_repeated_command_without_a_name_asks_the_server_again(server):
+    for price in (20, 20, 500):
+        server.prices["2"], server.n_requests = price, 0
+        assert command("m.py:f", *TOWNS, *ONCE).code == 0
+        assert server.n_requests >= 3
+    found = [stored_results(each.name) for each in Path("workspace/experiments").iterdir()]
+    assert sorted(found) == [[10, 20, 30], [10, 20, 30], [10, 30, 500]]
+
+
+def test_another_experiment_with_other_titles_gets_new_data(server):
+    result(*TOWNS, name="a")
+    server.prices["2"] = 500
+    assert result(*TOWNS, "+titles.x=Town", name="b") == ([10, 500, 30], False)
+    assert stored_results("a") == [10, 20, 30]
+
+
+def test_extension_does_not_mix_the_data_of_a_server(server):
+    result(*TOWNS, name="a")
+    server.prices["2"] = 500
+    assert call("resume", "a", "experiment.replicates=2").code == 0
+    assert stored_results("a") == [10, 10, 30, 30, 500, 500]
+
+
+@pytest.mark.parametrize(("town", "price"), [("1", 10), ("1", 500), ("2", 500)])
+def test_resume_keeps_runs_only_if_no_point_has_other_data(server, town, price):
+    del server.prices["3"]
+    assert command("m.py:f", *TOWNS, *ONCE, "experiment.name=a").code == 1
+    is_unchanged = server.prices[town] == price
+    server.prices |= {"3": 30, town: price}
+    done = call("resume", "a", columns=400)
+    assert done.code == 0, done
+    assert stored_results("a") == sorted(server.prices.values())
+    assert ("2 reused" in done.out) == is_unchanged, done
+
+
+def test_checkpoint_with_data_of_a_server_serves_no_other_experiment(server):
+    code = """
+        from m import f
+        class Shop:
+            def __init__(self, seed=0): self.price, self.result, self.day = f(1), 0, 0
+            def step(self):
+                self.day += 1
+                self.result += self.price
+                if self.day == 399:
+                    f(2)
+    """
+    write({"shop.py": code})
+    settings = ("simulation.steps=400", "checkpoint.every=200", *ONCE)
+    del server.prices["2"]
+    assert command("shop.py:Shop", *settings).code == 1
+    server.prices |= {"1": 7, "2": 20}
+    done = ran("--model", "shop.py:Shop", *settings)
+    assert done.values("result") == [400 * 7]
+
+
+def test_drawing_again_simulates_nothing_and_says_that_the_data_are_old(server):
+    result(*TOWNS, name="a")
     server.n_requests = 0
-    assert (result(*sweep), server.n_requests) == (([11, 21], True), 1)
-    server.price = 2
-    assert result(*sweep, name="a") == ([12, 22], False)
-    assert result(*sweep) == ([12, 22], True)
-    server.price = 0
-    done = command("m.py:f")
+    done = ran("--model", "m.py:f", *ONCE, *TOWNS, "+titles.x=Town", name="a")
+    assert "the stored runs are shown again" in done.said
+    assert call("resume", "a").code == 0
+    assert server.n_requests == 0
+
+
+def test_each_point_of_a_program_is_checked(server):
+    sweep = (*TOWNS, "experiment.replicates=2")
+    result(*sweep, model=UNOBSERVED)
+    server.n_requests = 0
+    assert (result(*sweep, model=UNOBSERVED)[1], server.n_requests) == (True, 3)
+    for town in server.prices:
+        server.prices[town] += 1
+        values, is_reused = result(*sweep, model=UNOBSERVED)
+        assert (set(values), is_reused) == (set(server.prices.values()), False)
+    server.prices.clear()
+    done = command(UNOBSERVED, *ONCE, *sweep)
     assert (done.code, "fresh=true" in done.err) == (2, True), done
 
 
-def test_resume_does_not_mix_the_data_of_a_server(server):
-    result(name="a")
-    server.price = 2
-    done = call("resume", "a", "experiment.replicates=2")
-    assert REPEATED in done.out, done
-    runs = json.loads(Path("workspace/experiments/a/summary.json").read_text())["runs"]
-    assert [run["metrics"]["result"] for run in runs] == [2, 2]
-
-
-def test_drawing_again_simulates_nothing(server):
-    sweep = ("-m", "parameters.x=10,20")
-    result(*sweep, name="a")
-    server.n_requests = 0
-    result(*sweep, "+titles.x=Distance", name="a")
-    assert call("resume", "a").code == 0
-    assert server.n_requests == 0
+def test_program_with_too_many_points_to_check_is_simulated_again(server, monkeypatch):
+    monkeypatch.setattr(runs_check, "MAX_REPEATS", 2)
+    result(*TOWNS, model=UNOBSERVED)
+    server.prices["2"] = 500
+    assert result(*TOWNS, model=UNOBSERVED) == ([10, 500, 30], False)
 
 
 def test_program_without_a_seed_can_be_extended():
