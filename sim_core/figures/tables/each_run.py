@@ -25,7 +25,6 @@ from quorumlab.sim_core.figures.tables.point_courses import Course, formula_valu
 from quorumlab.sim_core.figures.tables.table import (
     THINNED,
     FigureTable,
-    extreme_steps,
     steps_per_curve,
 )
 from quorumlab.sim_core.inference.descriptive.ratios import divided
@@ -34,6 +33,7 @@ from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, with_values
 from quorumlab.sim_core.results.series.batches import Batch
+from quorumlab.sim_core.results.series.spans import extreme_steps
 
 MAX_DOTS = 20_000
 MAX_LINES = 1_000

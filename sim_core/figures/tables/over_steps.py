@@ -1,7 +1,7 @@
 """Tables of time courses: series over the steps or over a model's own clock, as curves or stacked shares.
 
 Every row is the value at a real step. A curve with too many steps keeps the extremes of short spans
-(`table.extreme_steps`).
+(`extreme_steps`).
 
 A *clock* is a series that holds the time of each event, such as the column `time` of a SimPy log. `x` may
 also be an outcome, and the last value of every series is one. So `x` is treated as a clock only if
@@ -36,7 +36,6 @@ from quorumlab.sim_core.figures.tables.table import (
     THINNED,
     Entry,
     FigureTable,
-    extreme_steps,
     steps_per_curve,
 )
 from quorumlab.sim_core.figures.tables.values import formula_of, is_fixed_setting
@@ -49,7 +48,8 @@ from quorumlab.sim_core.results.outcomes.proposals import LIKE_A_TIME
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, with_values
 from quorumlab.sim_core.results.series.clock_times import ClockTimes
-from quorumlab.sim_core.results.series.curves import CARRIED
+from quorumlab.sim_core.results.series.curves import CARRIED, is_share_of_runs
+from quorumlab.sim_core.results.series.spans import extreme_steps
 from quorumlab.sim_core.results.series.steps import without_settings
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.names import COLUMNS
@@ -351,8 +351,9 @@ class TimeCourses:
         if "sd" not in numbers:
             return numbers
         source = self._subject.source
-        is_count = any(source.meanings.of(name).is_count for name in course.series)
-        is_binary = course.are_events and not (is_count or uses_no_randomness(source.runs))
+        is_binary = course.are_events and is_share_of_runs(
+            course.series, source.meanings, source.runs
+        )
         sd = numbers.pop("sd")
         low = sd  # reused, since a large figure has millions of these numbers
         high = np.full_like(sd, np.nan)

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass, replace
-from itertools import pairwise
 from typing import Any, Literal, NamedTuple
 
 import numpy as np
@@ -12,9 +10,8 @@ import pandas as pd
 
 from quorumlab.sim_core.figures.tables.arrangement import Arrangement
 from quorumlab.sim_core.figures.tables.axes import Axis
-from quorumlab.sim_core.inference.sweeps.lines import Codes
 from quorumlab.sim_core.inference.thresholds.crossings import Crossing
-from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.series.spans import extreme_steps
 
 Kind = Literal[
     "curves", "map", "scatter", "columns", "bars", "phases", "boxes", "ecdf", "pairs", "courses", "areas"
@@ -203,41 +200,3 @@ THINNED = "long curves have only the lowest and the highest value of each short 
 def steps_per_curve(n_curves: int, most_steps: int, most_rows: int) -> int:
     """Return how many steps each curve may keep."""
     return max(FEWEST_STEPS, min(most_steps, most_rows // max(1, n_curves)))
-
-
-def extreme_steps(curves: Values, most: int, *, is_log: bool = False) -> Codes:
-    """Return about `most` places of some curves `[n_curves, n_steps]`: the extremes of equal spans.
-
-    A mean over each span would flatten a narrow peak, and every Nth step would miss it, or turn a fast
-    cycle into a slow one. The lowest and the highest value of each span look like the whole curve, and
-    each is the true value of a step. The ends of the curves and one place of each gap are kept too.
-    A logarithmic axis stretches the first steps, so with `is_log` each power of ten gets the same
-    number of places.
-
-    >>> extreme_steps(np.array([[1, 1, 9, 1, 0, 1, 1, 1, 1, 2, 1, 1.0]]), most=4).tolist()
-    [0, 2, 4, 6, 9, 11]
-    """
-    n_curves, n_steps = curves.shape
-    if n_steps <= most:
-        return np.arange(n_steps)
-    if is_log:
-        ends = [0, *(10**power for power in range(1, math.ceil(math.log10(n_steps)))), n_steps]
-        steps_per_decade = most // (len(ends) - 1)
-        return np.concatenate(
-            [
-                start + extreme_steps(curves[:, start:stop], steps_per_decade)
-                for start, stop in pairwise(ends)
-            ]
-        )
-    width = math.ceil(n_steps / max(1, most // (2 * n_curves)))
-    padded = np.pad(curves, ((0, 0), (0, -n_steps % width)), mode="edge")
-    spans = padded.reshape(n_curves, -1, width)
-    is_gap = np.isnan(spans)
-    starts = np.arange(0, n_steps, width)
-    places = [
-        (np.where(is_gap, np.inf, spans).argmin(axis=2) + starts).ravel(),
-        (np.where(is_gap, -np.inf, spans).argmax(axis=2) + starts).ravel(),
-        (is_gap.argmax(axis=2) + starts)[is_gap.any(axis=2)],
-        np.array([0, n_steps - 1]),
-    ]
-    return np.unique(np.concatenate(places))

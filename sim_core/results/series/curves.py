@@ -5,9 +5,8 @@
 3. `RunningSums` computes the mean and the spread, with a few runs in memory at a time. Percentiles
    and the band of a difference keep the runs instead.
 
-A figure computes its formula after step 1. MLflow and the bands have room for few values, so they
-average each run over `Spans` there. The steps of a run are correlated, so the spread of such
-averages does not follow from the spread at each step.
+A figure computes its formula after step 1. Figures and MLflow shorten a long curve after step 3, by
+leaving steps out. `Results.bands` keeps all runs, so it averages each over `Spans` after step 1.
 """
 
 from __future__ import annotations
@@ -15,16 +14,18 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterator, Sequence
 from itertools import groupby
+from typing import NamedTuple
 
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.per_draw import has_several_seeds
+from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, Steps
-from quorumlab.sim_core.results.series.running_sums import RunningSums
-from quorumlab.sim_core.results.series.spans import Spans
+from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression, parse_threshold
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import COLUMNS, COST, PREFIX, RESOURCES
 
 CARRIED = "runs that stopped early keep their final value"
@@ -80,23 +81,18 @@ def _draw_of(run: RunRecord) -> Seed:
     return run.pairing if run.draw is None else (run.seed, run.draw)
 
 
-class ShortCurve:
-    """A mean curve with at most `most` values, for a series that was collected at `steps`."""
+def is_share_of_runs(
+    series: Collection[str], meanings: Meanings, runs: Sequence[RunRecord]
+) -> bool:
+    """Return whether the mean of series with only 0 and 1 is a share, which has an exact interval."""
+    return not (any(meanings.of(name).is_count for name in series) or uses_no_randomness(runs))
 
-    def __init__(self, steps: Steps, most: int) -> None:
-        """Start without runs."""
-        self._spans = Spans.of(int(steps[-1]) + 1, most)
-        self.grid = np.arange(float(self._spans.n_steps))
-        """The steps at which `add` needs the values."""
-        middles = self._spans.means(np.where(np.isin(self.grid, steps), self.grid, np.nan))
-        self._is_kept = ~np.isnan(middles)
-        self.steps = middles[self._is_kept].astype(np.intp)
-        """The middle of the collected steps of each span."""
-        self.sums = RunningSums(len(self.steps))
 
-    def add(self, values: Values) -> None:
-        """Add runs `[n_runs, len(grid)]`. A span with an infinite value gets no mean."""
-        self.sums.add(self._spans.means(_without_signs_of_infinity(values))[:, self._is_kept])
+class StepCurve(NamedTuple):
+    """A curve with the steps at which its series was collected."""
+
+    steps: Steps
+    curve: Curve
 
 
 def _without_signs_of_infinity(values: Values) -> Values:
@@ -104,22 +100,20 @@ def _without_signs_of_infinity(values: Values) -> Values:
     return np.where(np.isinf(values), np.inf, values)
 
 
-def curves_of_points(runs: AlignedRuns, most: int) -> Iterator[tuple[str, dict[str, ShortCurve]]]:
+def curves_of_points(runs: AlignedRuns) -> Iterator[tuple[str, dict[str, StepCurve]]]:
     """Yield the label of each point, with its mean curve of each series."""
     draws = DrawMeans(runs.records)
     for label, batches in groupby(runs.batches(runs.labels, runs.n_steps), lambda b: b.label):
         steps = {name: runs.steps(name, [label]) for name in runs.names}
-        curves = {name: ShortCurve(own, most) for name, own in steps.items() if len(own)}
+        sums = {name: RunningSums(len(own)) for name, own in steps.items() if len(own)}
         for batch in batches:
-            for name, curve in curves.items():
-                values = _without_signs_of_infinity(runs.values(batch, name, curve.grid))
-                curve.add(draws.add(name, batch.records, values)[1])
-        yield label, curves
+            for name, own_sums in sums.items():
+                values = runs.values(batch, name, steps[name].astype(np.float64))
+                own_sums.add(draws.add(name, batch.records, _without_signs_of_infinity(values))[1])
+        yield label, {name: StepCurve(steps[name], own.curve()) for name, own in sums.items()}
 
 
-def curves_of_runs(
-    runs: AlignedRuns, most: int
-) -> Iterator[tuple[RunRecord, dict[str, ShortCurve]]]:
+def curves_of_runs(runs: AlignedRuns) -> Iterator[tuple[RunRecord, dict[str, StepCurve]]]:
     """Yield each run with its own curve of each series, which ends when the run ends."""
     for batch in runs.batches(runs.labels, runs.n_steps):
         for row, run in enumerate(batch.records):
@@ -127,6 +121,7 @@ def curves_of_runs(
             for name, values in batch.series.items():
                 steps = np.flatnonzero(~np.isnan(values[row]))
                 if len(steps):
-                    curves[name] = ShortCurve(steps, most)
-                    curves[name].add(values[[row], : steps[-1] + 1])
+                    sums = RunningSums(len(steps))
+                    sums.add(values[np.newaxis, row, steps])
+                    curves[name] = StepCurve(steps, sums.curve())
             yield run, curves

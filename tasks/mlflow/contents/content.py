@@ -58,6 +58,8 @@ if TYPE_CHECKING:
     import pandas as pd
 
 LINES_AT_ONCE = 2_000
+CURVES_VERSION = 2
+"""Stands for the curves in a `digest`. Raise it if the same runs get other curves, to replace the old ones."""
 WHOLE = "experiment"
 """The subject of the MLflow run that represents the whole experiment."""
 UNFINISHED = "This experiment has no result yet. The values of its points are not validated."
@@ -111,7 +113,7 @@ class Content:
         """A hash of the content, used to find a published run that is up to date."""
         heads = ([r.run_id, r.state, r.horizon, r.stored.ledger_head] for r in self.records)
         shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
-        return content_hash_in_parts([heads, for_json(shown)])
+        return content_hash_in_parts([heads, for_json(shown), CURVES_VERSION])
 
     @property
     def is_finished(self) -> bool:
@@ -422,7 +424,7 @@ class _Curves:
     of_points: bool
 
     @cached_property
-    def _thinned(self) -> dict[Subject, Thinned]:
+    def _thinned(self) -> dict[Subject, list[Thinned]]:
         if self.of_points:
             finished = runs_of_whole_points(self.records)
         else:
@@ -430,6 +432,9 @@ class _Curves:
         return step_curves(self.steps_of, finished, self.rows, of_points=self.of_points)
 
     def values(self, subject: Subject, runs: Sequence[RunRecord]) -> list[Value]:
-        if (curves := self._thinned.get(subject)) is None:
-            return []
-        return curves.values((_start_ms(runs) + curves.steps).tolist())
+        start = _start_ms(runs)
+        return [
+            value
+            for curves in self._thinned.get(subject, [])
+            for value in curves.values((start + curves.steps).tolist())
+        ]

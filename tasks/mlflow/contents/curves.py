@@ -1,9 +1,11 @@
-"""Compute the curves for MLflow: the step series of runs, and the machine's resource usage."""
+"""Compute the curves for MLflow: the step series of runs, and the machine's resource usage.
+
+Each logged value is the true value of its step. A long curve only leaves steps out, as a figure does.
+"""
 
 from __future__ import annotations
 
-import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -14,24 +16,30 @@ from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Samples
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
-from quorumlab.sim_core.results.series.curves import ShortCurve, curves_of_points, curves_of_runs
-from quorumlab.sim_core.results.series.spans import mean_samples
+from quorumlab.sim_core.results.series.curves import (
+    StepCurve,
+    curves_of_points,
+    curves_of_runs,
+    is_share_of_runs,
+)
+from quorumlab.sim_core.results.series.spans import extreme_steps
 from quorumlab.sim_core.results.series.steps import StepsOf
-from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.escaping import mlflow_keys
 from quorumlab.tasks.mlflow.contents.names import BOUNDS
 from quorumlab.tasks.monitoring.sampling import read_resources
 
 MAX_ROWS = 100
-"""Maximum number of values in a curve. Longer curves are averaged over spans of steps."""
+"""A curve with more values is thinned to about this many."""
 FEW_POINTS = 10
 """Maximum number of points for which curves get `MAX_ROWS` values."""
 FEWER_ROWS = 33
-"""Maximum number of values in a curve if there are more than `FEW_POINTS` points.
+"""Replaces `MAX_ROWS` if there are more than `FEW_POINTS` points.
 
-It is lower than `MAX_ROWS`, because writing the curves takes most of the publishing time.
+It is lower, because writing the curves takes most of the publishing time.
 """
-SPANS = "In long curves, each value is the mean of the span of steps around it. `steps.parquet` has every step."
+THINNED = (
+    "Long curves leave out steps, but keep their ends and extremes. `steps.parquet` has every step."
+)
 Value = tuple[str, float, int, int]
 """Metric, value, milliseconds since 1970, step."""
 Subject = str | tuple[str, str]
@@ -39,7 +47,7 @@ Subject = str | tuple[str, str]
 
 
 class Thinned(NamedTuple):
-    """Downsampled curves, in descending order of step."""
+    """The curves of one series, such as its mean and the ends of its interval, at the same steps."""
 
     keys: Sequence[str]
     steps: NDArray[np.intp]
@@ -47,56 +55,78 @@ class Thinned(NamedTuple):
     """`[n_keys, n_steps]`"""
 
     def values(self, times: Sequence[float]) -> list[Value]:
-        """Return the finite values, given the time of each step. An infinite mean leaves a gap."""
+        """Return the finite values in descending order of step, given the time of each step."""
         return [
-            (key, value, round(time), step)
-            for key, row in zip(self.keys, self.table.tolist(), strict=True)
-            for step, time, value in zip(self.steps.tolist(), times, row, strict=True)
-            if math.isfinite(value)
+            (key, float(row[place]), round(times[place]), int(self.steps[place]))
+            for key, row in zip(self.keys, self.table, strict=True)
+            for place in np.flatnonzero(np.isfinite(row))[::-1]
         ]
+
+
+class _Kept(NamedTuple):
+    """What remains of a mean curve after thinning."""
+
+    steps: NDArray[np.intp]
+    samples: Samples
 
 
 def step_curves(
     steps_of: StepsOf, runs: Sequence[RunRecord], rows: int, *, of_points: bool
-) -> dict[Subject, Thinned]:
-    """Return the mean and t interval of the main series, for each point or for each run.
+) -> dict[Subject, list[Thinned]]:
+    """Return the mean and 95 % interval of the main series, for each point or for each run.
 
     Runs of one step get no curves, which would only repeat their results.
 
     Args:
         steps_of: Reads the steps of runs.
         runs: The finished runs.
-        rows: The maximum number of values in a curve.
+        rows: A longer curve is thinned to about this many values.
         of_points: Whether to average the runs of each point.
     """
     meanings = meanings_of(runs)
     aligned = AlignedRuns(steps_of, runs, meanings.main)
     if aligned.n_steps <= 1:
         return {}
-    subjects: Iterator[tuple[Subject, dict[str, ShortCurve]]]
+    subjects: Iterator[tuple[Subject, dict[str, StepCurve]]]
     if of_points:
-        subjects = curves_of_points(aligned, rows)
+        subjects = curves_of_points(aligned)
     else:
-        subjects = (((run.label, run.run_id), own) for run, own in curves_of_runs(aligned, rows))
+        subjects = (((run.label, run.run_id), own) for run, own in curves_of_runs(aligned))
+    kept: dict[Subject, dict[str, _Kept]] = {}
+    binary = set(aligned.names)  # as in a figure, all points have the same kind of interval
+    for subject, curves in subjects:
+        binary -= {name for name, own in curves.items() if not own.curve.are_events}
+        if any(own.steps[-1] > 0 for own in curves.values()):
+            kept[subject] = {name: _thin(curves[name], rows) for name in meanings.main(curves)}
+    shares = {name for name in binary if is_share_of_runs([name], meanings, runs)}
+    keys = mlflow_keys(aligned.names, list(BOUNDS))
     return {
-        subject: _with_bounds(curves, meanings)
-        for subject, curves in subjects
-        if any(len(curve.grid) > 1 for curve in curves.values())
+        subject: [
+            _with_bounds(keys[name], own, is_binary=name in shares) for name, own in curves.items()
+        ]
+        for subject, curves in kept.items()
     }
 
 
-def _with_bounds(curves: Mapping[str, ShortCurve], meanings: Meanings) -> Thinned:
-    keys = mlflow_keys(curves, list(BOUNDS))
-    names = meanings.main(curves)
-    steps = np.unique(np.concatenate([curves[name].steps for name in names]))
-    table = np.full((len(names), 3, len(steps)), np.nan)
-    for rows, name in zip(table, names, strict=True):
-        curve = curves[name].sums.curve()
-        with np.errstate(over="ignore", invalid="ignore"):  # these become gaps
-            ends = Samples(curve.n, curve.mean, curve.sd).ends(is_binary=False)
-        rows[:, np.searchsorted(steps, curves[name].steps)] = curve.mean, *ends
-    all_keys = [f"steps/{keys[name]}{ending}" for name in names for ending in ("", *BOUNDS)]
-    return Thinned(all_keys, steps[::-1], np.concatenate(table)[:, ::-1])
+def _kept_places(values: Values, rows: int) -> NDArray[np.intp]:
+    """Return about `rows` places of finite values, among them the first, last, lowest and highest."""
+    finite = np.flatnonzero(np.isfinite(values))
+    return finite[extreme_steps(values[np.newaxis, finite], rows)]
+
+
+def _thin(whole: StepCurve, rows: int) -> _Kept:
+    curve = whole.curve
+    places = _kept_places(curve.mean, rows)
+    return _Kept(
+        whole.steps[places], Samples(curve.n[places], curve.mean[places], curve.sd[places])
+    )
+
+
+def _with_bounds(key: str, kept: _Kept, *, is_binary: bool) -> Thinned:
+    with np.errstate(over="ignore", invalid="ignore"):  # these become gaps
+        ends = kept.samples.ends(is_binary=is_binary)
+    keys = [f"steps/{key}{ending}" for ending in ("", *BOUNDS)]
+    return Thinned(keys, kept.steps, np.array([kept.samples.mean, *ends]))
 
 
 def system_metrics(folder: Path) -> list[Value]:
@@ -104,7 +134,11 @@ def system_metrics(folder: Path) -> list[Value]:
     samples = read_resources(folder)
     if samples.empty:
         return []
-    samples = mean_samples(samples, MAX_ROWS)[0].iloc[::-1].drop(columns="seconds")
-    times = [time.timestamp() * 1e3 for time in samples.pop("time")]
-    keys = [f"system/{name}" for name in samples]
-    return Thinned(keys, samples.index.to_numpy(), samples.to_numpy("float64").T).values(times)
+    times = np.array([time.timestamp() * 1e3 for time in samples.pop("time")])
+    metrics = []
+    for name, column in samples.drop(columns="seconds").items():
+        values = column.to_numpy("float64")
+        places = _kept_places(values, MAX_ROWS)
+        curve = Thinned([f"system/{name}"], places, values[np.newaxis, places])
+        metrics += curve.values(times[places].tolist())
+    return metrics

@@ -9,7 +9,7 @@ from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import shortened, without_logins
-from quorumlab.tasks.mlflow.contents.curves import FEWER_ROWS, SPANS
+from quorumlab.tasks.mlflow.contents.curves import FEWER_ROWS, THINNED
 from quorumlab.tasks.mlflow.contents.names import OWN
 from quorumlab.tasks.mlflow.store.creation import OWN_RUN
 from quorumlab.tasks.outcome import Outcome
@@ -74,7 +74,7 @@ def describe_experiment(outcome: Outcome, pages: Mapping[str, str] | None = None
         text += " In curves, runs that stopped early keep their final value."
     is_long = any(max(r.steps, r.stored.ledger_rows) > FEWER_ROWS for r in outcome.results.records)
     if is_long and outcome.conclusion.is_sample:
-        text += f" {SPANS}"
+        text += f" {THINNED}"
     figure = outcome.figure
     address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
     parts = [

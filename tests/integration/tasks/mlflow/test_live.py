@@ -100,6 +100,20 @@ def kill(_):
     raise KilledError
 
 
+def test_live_points_get_the_true_values_of_long_curves(folder, watch):
+    Path("model.py").write_text(
+        "def run(size=1, seed=0): return {'y': [size * seed * (n % 9) for n in range(300)]}"
+    )
+    live = watch(*SWEEP).seen[-1]
+    for size in (1, 2):
+        history = client_of(folder).get_metric_history(
+            by_name(folder)[f"size-{size}"].info.run_id, "steps/y"
+        )
+        logged = {each.step: each.value for each in history}
+        assert f"size-{size}" in live
+        assert logged == {step: size * 15 * (step % 9) for step in {0, 299, *logged}}
+
+
 def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     def add(watcher):
         if len(watcher.seen) == 1:

@@ -15,8 +15,8 @@ from quorumlab.sim_core.figures.charts.source_data import csv_of_frames
 from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.figures.plotting.assembly import figure_of
 from quorumlab.sim_core.figures.tables.source import Source
-from quorumlab.sim_core.figures.tables.table import extreme_steps
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
+from quorumlab.sim_core.results.series.spans import extreme_steps
 from quorumlab.sim_core.settings.figures import Figure
 from tests.support.statistics.sweeps import grid, runs_of
 

@@ -24,7 +24,7 @@ def frame(run, **series):
     return table.assign(run_id=run.run_id, label=run.label)
 
 
-def curves(series, name="y", most=100, **changes):
+def curves(series, name="y", **changes):
     """Return the curve of each label, given its runs, which are read one at a time."""
     changes = {"horizon": 4, "steps": 4} | changes
     runs = [
@@ -34,10 +34,10 @@ def curves(series, name="y", most=100, **changes):
     ]
     tables = [frame(run, **{name: values}) for run, values in runs]
     aligned = AlignedRuns(lambda _: tables, [run for run, _ in runs], [name])
-    found = {label: own[name] for label, own in curves_of_points(aligned, most)}
+    found = {label: own[name] for label, own in curves_of_points(aligned)}
     is_carried = name in aligned.is_carried
     return {
-        label: SimpleNamespace(**own.sums.curve()._asdict(), steps=own.steps, is_carried=is_carried)
+        label: SimpleNamespace(**own.curve._asdict(), steps=own.steps, is_carried=is_carried)
         for label, own in found.items()
     }
 
@@ -104,16 +104,8 @@ def test_reading_the_table_splits_no_run(tmp_path, monkeypatch):
     assert_frame_equal(pd.concat(parts, ignore_index=True), whole)
 
 
-def test_spans_average_each_run_with_its_final_value():
-    found = curves({"a": [[1], [0, 4, 8], [6, nan, 1, 5]]}, most=2)["a"]
-    by_hand = np.array([[1, 1], [2, 8], [6, 3]])
-    assert (found.steps.tolist(), found.is_carried) == ([0, 2], True)
-    assert found.mean == pytest.approx(by_hand.mean(axis=0))
-    assert found.sd == pytest.approx(by_hand.std(axis=0, ddof=1))
-
-
-def test_spans_keep_rare_values_at_their_steps():
-    found = curves({"a": [[nan, 5, nan, 7]]}, most=2)["a"]
+def test_rare_values_stay_at_their_steps():
+    found = curves({"a": [[nan, 5, nan, 7]]})["a"]
     assert (found.steps.tolist(), found.mean.tolist()) == ([1, 3], [5, 7])
 
 

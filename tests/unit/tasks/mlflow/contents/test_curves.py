@@ -1,4 +1,4 @@
-"""MLflow gets the mean of each span of steps with its t interval."""
+"""MLflow gets the true mean and interval of some steps, among them the ends and the extremes."""
 
 import numpy as np
 import pandas as pd
@@ -9,22 +9,24 @@ from quorumlab.tasks.mlflow.contents.curves import step_curves, system_metrics
 from tests.support.statistics.run_records import record
 
 
-def test_curves_are_means_of_spans_and_have_t_intervals():
-    values = np.random.default_rng(0).normal(size=(3, 10))
-    runs = [record("a", n, {}, horizon=10, steps=10) for n in range(3)]
-    tables = [
-        pd.DataFrame({"run_id": run.run_id, "label": "a", "step": range(10), "y": own})
-        for run, own in zip(runs, values, strict=True)
-    ]
-    curves = step_curves(lambda _: tables, runs, rows=3, of_points=True)["a"]
-    values = np.stack([values[:, first : first + 4].mean(axis=1) for first in (8, 4, 0)], axis=1)
+def logged(curves, key):
+    """Return a metric's values by step."""
+    values = (value for each in curves for value in each.values(each.steps.tolist()))
+    return {step: value for name, value, _, step in values if name == key}
+
+
+@pytest.mark.parametrize("n_steps", [10, 34, 40, 1_001])
+def test_curves_have_true_means_with_t_intervals_and_keep_their_ends_and_extremes(n_steps):
+    values = np.random.default_rng(0).normal(size=(3, n_steps))
+    runs = [record("a", n, {}, horizon=n_steps, steps=n_steps) for n in range(3)]
+    curves = step_curves(lambda _: frames_of(runs, values), runs, rows=33, of_points=True)["a"]
+    means = values.mean(axis=0)
+    steps = list(logged(curves, "steps/y"))
+    assert {0, n_steps - 1, means.argmin(), means.argmax()} <= set(steps)
+    assert min(n_steps, 20) <= len(steps) <= 35
     low, high = stats.ttest_1samp(values, 0).confidence_interval()
-    rows = {"steps/y": values.mean(axis=0), "steps/y_ci_low": low, "steps/y_ci_high": high}
-    assert curves.values([0, 0, 0]) == [
-        (key, pytest.approx(value), 0, step)
-        for key, row in rows.items()
-        for step, value in zip((8, 5, 1), row, strict=True)
-    ]
+    for key, row in {"steps/y": means, "steps/y_ci_low": low, "steps/y_ci_high": high}.items():
+        assert logged(curves, key) == pytest.approx({step: row[step] for step in steps})
 
 
 @pytest.mark.parametrize("rows", [2, 4])
@@ -35,9 +37,9 @@ def test_steps_with_an_infinite_run_have_no_mean(start, rows):
         pd.DataFrame({"run_id": run.run_id, "label": "a", "step": range(4), "y": own})
         for run, own in zip(runs, [[1.0] * 4, [*start, 2, 2], [3.0] * 4], strict=True)
     ]
-    values = step_curves(lambda _: tables, runs, rows, of_points=True)["a"].values([0] * rows)
-    assert {step >= 2 for *_, step in values} == {True}
-    assert {value for key, value, *_ in values if key == "steps/y"} == {2}
+    curves = step_curves(lambda _: tables, runs, rows, of_points=True)["a"]
+    assert logged(curves, "steps/y") == {2: 2, 3: 2}
+    assert logged(curves, "steps/y_ci_low").keys() == {2, 3}
 
 
 def frames_of(runs, values):
@@ -52,18 +54,23 @@ def test_interval_counts_each_draw_once():
     runs = [record("a", n, {}, horizon=2, steps=2, draw=n // 2) for n in range(6)]
     curves = step_curves(lambda _: frames_of(runs, values), runs, 2, of_points=True)["a"]
     low, high = stats.ttest_1samp((values[::2] + values[1::2]) / 2, 0).confidence_interval()
-    assert curves.table[:, ::-1] == pytest.approx(np.array([values.mean(axis=0), low, high]))
+    assert curves[0].table == pytest.approx(np.array([values.mean(axis=0), low, high]))
 
 
 def test_curve_of_a_run_ends_with_the_run():
     values = [[1.0, 2.0], [3.0, 4.0, 5.0]]
     runs = [record("a", n, {}, horizon=3, steps=3, details={"length": 2 + n}) for n in range(2)]
     curves = step_curves(lambda _: frames_of(runs, values), runs, 3, of_points=False)
-    assert [curves["a", run.run_id].table[0, ::-1].tolist() for run in runs] == values
+    assert [curves["a", run.run_id][0].table[0].tolist() for run in runs] == values
 
 
-def test_system_metrics_keep_the_mean_of_a_cycle(tmp_path, monkeypatch):
-    times = pd.date_range("2020", periods=200, freq="s", tz="UTC")
-    samples = pd.DataFrame({"time": times, "seconds": range(200), "cpu": [0, 100] * 100})
+def test_system_metrics_are_true_samples_and_keep_a_peak(tmp_path, monkeypatch):
+    times = pd.date_range("2020", periods=500, freq="s", tz="UTC")
+    memory = [900 if second == 123 else second % 7 for second in range(500)]
+    samples = pd.DataFrame({"time": times, "seconds": range(500), "memory": memory})
     monkeypatch.setattr("quorumlab.tasks.mlflow.contents.curves.read_resources", lambda _: samples)
-    assert [value[:2] for value in system_metrics(tmp_path)] == [("system/cpu", 50)] * 100
+    values = system_metrics(tmp_path)
+    steps = [step for *_, step in values]
+    assert {0, 123, 499} <= set(steps)
+    assert len(steps) <= 102
+    assert values == [("system/memory", memory[n], times[n].timestamp() * 1e3, n) for n in steps]
