@@ -32,7 +32,8 @@ x-ray: &ray
     HEALTH_URL: http://127.0.0.1:52365/api/local_raylet_healthz
 
 x-client: &client
-  PREFECT_API_AUTH_STRING: ${PREFECT_AUTH_STRING:?is not set, see compose.env.example}
+  PREFECT_API_AUTH_STRING: &password ${PREFECT_AUTH_STRING:?is not set, see compose.env.example}
+  MLFLOW_TRACKING_TOKEN: *password
   PGPASSWORD: ${LEDGER_PASSWORD:?is not set, see compose.env.example}
 
 services:
@@ -65,11 +66,12 @@ services:
     build:
       context: ..
       dockerfile: deployments/Dockerfile
-    command: [prefect, server, start]
+    command: [python, -m, quorumlab.flows.services.prefect.server_process]
     env_file: kubernetes/base/prefect.env
     environment:
       PREFECT_SERVER_DATABASE_PASSWORD: ${PREFECT_DATABASE_PASSWORD:?is not set, see compose.env.example}
-      PREFECT_SERVER_API_AUTH_STRING: ${PREFECT_AUTH_STRING:?is not set, see compose.env.example}
+      PREFECT_SERVER_API_AUTH_STRING: *password
+      QUORUMLAB_SERVICE_PASSWORD: *password # a login to Prefect counts for MLflow and the dashboard
       PREFECT_UI_API_URL: http://127.0.0.1:4200/api
       PREFECT_SERVER_CORS_ALLOWED_ORIGINS: http://127.0.0.1:4200,http://localhost:4200
     volumes: ["prefect:/prefect"]
@@ -79,10 +81,11 @@ services:
 
   mlflow:
     <<: *ours
-    command: [mlflow, server]
+    command: [python, -m, quorumlab.flows.services.mlflow_server]
     env_file: kubernetes/base/mlflow.env
     environment:
       PGPASSWORD: ${MLFLOW_DATABASE_PASSWORD:?is not set, see compose.env.example}
+      QUORUMLAB_SERVICE_PASSWORD: *password
       MLFLOW_SERVER_ALLOWED_HOSTS: mlflow:5000,127.0.0.1:5000,localhost:5000
       MLFLOW_SERVER_CORS_ALLOWED_ORIGINS: http://127.0.0.1:5000,http://localhost:5000
     volumes: ["artifacts:/artifacts"]
@@ -122,6 +125,8 @@ services:
     env_file: kubernetes/base/dashboard.env
     environment:
       PGPASSWORD: ${DASHBOARD_DATABASE_PASSWORD:?is not set, see compose.env.example}
+      QUORUMLAB_SERVICE_PASSWORD: *password
+      MLFLOW_TRACKING_TOKEN: *password
       STREAMLIT_SERVER_ALLOWED_HOSTS: ${STREAMLIT_SERVER_ALLOWED_HOSTS:-127.0.0.1 localhost} # against DNS rebinding
     volumes: ["workspace:/workspace:ro"]
     networks: [inside, published]

@@ -27,7 +27,7 @@ from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.proxies import exempt_loopback
 from quorumlab.sim_core.text.messages import without_logins
 
-SETTINGS = {
+QUIET = {
     "DO_NOT_TRACK": "true",
     "PREFECT_SERVER_ANALYTICS_ENABLED": "false",
     "PREFECT_SERVER_UI_SHOW_PROMOTIONAL_CONTENT": "false",
@@ -35,6 +35,10 @@ SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
     "MLFLOW_MODEL_CATALOG_URI": "",  # otherwise it fetches a list of language models from GitHub
     "GX_ANALYTICS_ENABLED": "false",
+}
+"""Variables that keep libraries from contacting outside servers. The image sets the same."""
+SETTINGS = {
+    **QUIET,
     "PREFECT_SERVER_EPHEMERAL_STARTUP_TIMEOUT_SECONDS": "180",
     "PREFECT_LOGGING_TO_API_WHEN_MISSING_FLOW": "ignore",
     # The points of an experiment are parameters of its flow run, and there may be thousands.

@@ -1,6 +1,6 @@
 """Server of the dashboard: the pages of Streamlit, `/health` and `/ready`.
 
-`quorumlab up` and `quorumlab dashboard` pass the token of the login. Containers run this file without one.
+`up`, `dashboard` and Compose pass the password of the login. In Kubernetes, the ingress asks for one.
 """
 
 from __future__ import annotations
@@ -42,8 +42,8 @@ def ready(_: Request) -> JSONResponse:
 
 
 def _middleware() -> list[Middleware]:
-    token = os.environ.get(VARIABLE)
-    login = [Middleware(requiring_login, token, ["/health", "/ready"])] if token else []
+    password = os.environ.get(VARIABLE)
+    login = [Middleware(requiring_login, password, ["/health", "/ready"])] if password else []
     return [*login, Middleware(refuse_foreign_origins)]
 
 

@@ -10,7 +10,7 @@ quorumlab's Ray.
 
 Some libraries read a variable only once in a process, as Ray does with its token. The next call
 therefore starts with the values that quorumlab set in the previous call, except for variables that
-the caller has changed in between. The variables in `KEPT` are not restored, because the libraries'
+the caller has changed in between. The variables in `QUIET` are not restored, because the libraries'
 background threads outlive the call. Neither are those for proxies.
 """
 
@@ -22,16 +22,8 @@ import threading
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
-KEPT = (
-    "DO_NOT_TRACK",
-    "GX_ANALYTICS_ENABLED",
-    "MLFLOW_DISABLE_TELEMETRY",
-    "MLFLOW_MODEL_CATALOG_URI",
-    "PREFECT_SERVER_ANALYTICS_ENABLED",
-    "PREFECT_SERVER_UI_SHOW_PROMOTIONAL_CONTENT",
-    "RAY_USAGE_STATS_ENABLED",
-)
-"""Variables that keep libraries from contacting outside servers. See docs/reference/api.md."""
+from quorumlab.flows.environment import QUIET
+
 BORROWED = re.compile(
     r"_?(PREFECT|RAY|MLFLOW|QUORUMLAB|KMP)_.*|HOME"
     r"|PYTHONBREAKPOINT|SF_PARTNER"  # Ray and Great Expectations set these
@@ -97,7 +89,7 @@ def _borrowed_variables() -> Values:
     return {
         name: value
         for name, value in os.environ.items()
-        if name not in KEPT and BORROWED.fullmatch(name)
+        if name not in QUIET and BORROWED.fullmatch(name)
     }
 
 

@@ -1,35 +1,32 @@
-"""MLflow's server for a workspace, behind the login.
+"""MLflow's server behind the login, for `up` and Compose.
 
-python -m quorumlab.flows.services.mlflow_server WORKSPACE PORT
+python -m quorumlab.flows.services.mlflow_server
 
 `mlflow server` takes no middleware. It only sets some variables and starts uvicorn in a second
-process, so this module sets those variables and serves MLflow's application itself.
+process, so this module sets those variables and serves MLflow's application itself. It reads the
+same settings as that command: MLFLOW_HOST, MLFLOW_PORT, MLFLOW_BACKEND_STORE_URI and
+MLFLOW_ARTIFACTS_DESTINATION.
 """
 
 from __future__ import annotations
 
 import os
-import sys
-from pathlib import Path
 
 import uvicorn
 
 from quorumlab.flows.services.login_gate import VARIABLE, requiring_login
-from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_url
-from quorumlab.tasks.mlflow.store.database import DATABASE
-from quorumlab.tasks.services.service_processes import HOST
 
 SERVED_ARTIFACTS = "mlflow-artifacts:/"
 
 
-def serve(workspace: Path, port: int) -> None:
-    """Serve the workspace's MLflow until this process is stopped."""
-    store = sqlite_url(workspace / DATABASE)
+def serve() -> None:
+    """Serve MLflow until this process is stopped."""
+    store = os.environ["MLFLOW_BACKEND_STORE_URI"]
     os.environ |= {
         "_MLFLOW_SERVER_FILE_STORE": store,
         "_MLFLOW_SERVER_REGISTRY_STORE": store,
         "_MLFLOW_SERVER_ARTIFACT_ROOT": SERVED_ARTIFACTS,
-        "_MLFLOW_SERVER_ARTIFACT_DESTINATION": str(workspace / "mlartifacts"),
+        "_MLFLOW_SERVER_ARTIFACT_DESTINATION": os.environ["MLFLOW_ARTIFACTS_DESTINATION"],
         "_MLFLOW_SERVER_SERVE_ARTIFACTS": "true",
         "_MLFLOW_SGI_NAME": "uvicorn",
     }
@@ -38,8 +35,9 @@ def serve(workspace: Path, port: int) -> None:
 
     initialize_backend_stores(store, store, SERVED_ARTIFACTS)
     guarded = requiring_login(app, os.environ[VARIABLE], ["/health"])
-    uvicorn.run(guarded, host=HOST, port=port, access_log=False)
+    port = int(os.environ["MLFLOW_PORT"])
+    uvicorn.run(guarded, host=os.environ["MLFLOW_HOST"], port=port, access_log=False)
 
 
 if __name__ == "__main__":
-    serve(Path(sys.argv[1]), int(sys.argv[2]))
+    serve()

@@ -7,8 +7,8 @@ died, and registers new deployments. The order is:
 2. Once Prefect's server answers, `register.py` registers the deployments.
 3. Prefect's worker starts last, after Ray is ready, because the worker starts overdue flow runs at
    once.
-4. `up` waits until all services respond, and prints their addresses. Those of MLflow and the
-   dashboard log a browser in (`login_gate.py`).
+4. `up` waits until all services respond, and prints their addresses. In a terminal, those of MLflow
+   and the dashboard log a browser in (`login_gate.py`).
 
 If a service does not start, the services that this call has started are stopped. Ray is the
 exception: if it fails, the other services keep running, and experiments use worker processes
@@ -40,6 +40,7 @@ from quorumlab.flows.services.login_gate import VARIABLE
 from quorumlab.flows.services.prefect.database import DATABASE_URL, prepare_database
 from quorumlab.flows.services.prefect.server import access_settings
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
+from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_url
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
 from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
@@ -80,7 +81,7 @@ from quorumlab.tasks.services.service_processes import (
     stop,
     write_services,
 )
-from quorumlab.tasks.services.service_tokens import token_of, with_token
+from quorumlab.tasks.services.service_tokens import link_to_print, token_of, with_token
 
 POOL = "quorumlab"
 REPORT = "project: "
@@ -140,7 +141,7 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
             running.pop(RAY, None)
         password = password_of(workspace.folder) or new_password(workspace.folder)
         for name in WITH_LOGIN:
-            if name in running and not _asks_for(running[name], token_of(password)):
+            if name in running and not _asks_for(running[name], password):
                 del running[name]
         stop(service for service in recorded if service.name not in running)
         already_running = list(running.values())
@@ -155,10 +156,10 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
     _print_addresses(workspace.folder, running, token_of(password), console)
 
 
-def _asks_for(service: Service, token: str) -> bool:
-    """Return whether a service was started with this token, and not with another one or none."""
+def _asks_for(service: Service, password: str) -> bool:
+    """Return whether a service was started with this password, and not with another one or none."""
     try:
-        return psutil.Process(service.pid).environ().get(VARIABLE) == token
+        return psutil.Process(service.pid).environ().get(VARIABLE) == password
     except psutil.NoSuchProcess:
         return False
 
@@ -304,7 +305,7 @@ def _programs(
     """Return the `Program` of each service, configured for that service's address."""
     port = {name: address.rpartition(":")[2] for name, address in addresses.items()}
     prefect_url = addresses[PREFECT]
-    login = {VARIABLE: token_of(password)}
+    login = {VARIABLE: password}
     server = {
         **login,
         "PREFECT_UI_API_URL": f"{prefect_url}/api",
@@ -328,10 +329,16 @@ def _programs(
         worker["TMPDIR"] = str(private_folder())
     start = ["quorumlab.flows.services.prefect.server_process", "--host"]
     pool = f"prefect worker start --pool {POOL} --type process --with-healthcheck".split()
-    mlflow = ["quorumlab.flows.services.mlflow_server", str(folder), port[MLFLOW]]
+    mlflow = {
+        **login,
+        "MLFLOW_HOST": HOST,
+        "MLFLOW_PORT": port[MLFLOW],
+        "MLFLOW_BACKEND_STORE_URI": sqlite_url(folder / DATABASE),
+        "MLFLOW_ARTIFACTS_DESTINATION": str(folder / "mlartifacts"),
+    }
     return {
         PREFECT: Program([*start, HOST, "--port", port[PREFECT]], server, "/api/health"),
-        MLFLOW: Program(mlflow, login, "/health"),
+        MLFLOW: Program(["quorumlab.flows.services.mlflow_server"], mlflow, "/health"),
         DASHBOARD: Program(
             _streamlit_arguments(port[DASHBOARD]),
             {"QUORUMLAB_WORKSPACE": str(folder), **login},
@@ -368,10 +375,11 @@ def _streamlit_arguments(port: str) -> list[str]:
 
 
 def serve_dashboard(folder: Path, console: Console, *, port: int) -> None:
-    """Serve the dashboard of a workspace until it is interrupted, and print a link that logs in.
+    """Serve the dashboard of a workspace until it is interrupted, and print its link.
 
     `port` is the first port to try. If it is in use, the next free port is taken. The workspace
-    need not exist yet. If it has no password, the token is valid until this command ends.
+    need not exist yet. If it has no password, the link is the only way in. It then always has a
+    token, which is valid until this command ends.
 
     Raises:
         ServiceUnavailable: no port is free.
@@ -380,15 +388,19 @@ def serve_dashboard(folder: Path, console: Console, *, port: int) -> None:
     workspace = folder.expanduser().absolute()
     free = free_port(port)
     address = f"http://{HOST}:{free}"
-    token = token_of(password_of(workspace) or random_password())
-    variables = {"QUORUMLAB_WORKSPACE": str(workspace), VARIABLE: token}
+    if password := password_of(workspace):
+        link = link_to_print(address, token_of(password), console.file)
+    else:
+        password = random_password()
+        link = with_token(address, token_of(password))
+    variables = {"QUORUMLAB_WORKSPACE": str(workspace), VARIABLE: password}
     console.print(f"Dashboard for {workspace}. Press Ctrl-C to stop it.", soft_wrap=True)
     with subprocess.Popen(**program_call(_streamlit_arguments(str(free)), variables)) as server:
         try:
             while server.poll() is None and silence_of(f"{address}/ready"):
                 time.sleep(POLL_SECONDS)
             if server.poll() is None:
-                console.out(with_token(address, token), highlight=False)
+                console.out(link, highlight=False)
             exit_code = server.wait()
         finally:
             server.kill()
@@ -418,13 +430,14 @@ def _print_addresses(
     for name, purpose in PAGES.items():
         if name != RAY or has_ray:
             address = services[name].address.removesuffix("/api")
-            link = with_token(address, token) if name in WITH_LOGIN else address
+            link = link_to_print(address, token if name in WITH_LOGIN else None, console.file)
             forms = f", yours first: {address}/{LATEST_FIRST}" if name == PREFECT else ""
             lines += [f"{name:<10} {link}", f"{'':<10} {purpose}{forms}"]
+    lines.append("")
+    if console.file.isatty():
+        lines.append("The links to MLflow and the dashboard log you in, so do not share them.")
     lines += [
-        "",
-        "The links to MLflow and the dashboard log you in, so do not share them.",
-        f"Prefect's password is in {folder / LOGIN_FILE}",
+        f"The password of Prefect, MLflow and the dashboard is in {folder / LOGIN_FILE}",
         *([f"Ray's token is in {folder / RAY_LOGIN_FILE}"] if has_ray else []),
         f"Logs are in {folder / 'logs'}",
         "The services run in the background. Stop them with: quorumlab down",

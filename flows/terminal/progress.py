@@ -55,7 +55,7 @@ from quorumlab.sim_core.text.causes import cause_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import counted
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.services.service_tokens import token_for, with_token
+from quorumlab.tasks.services.service_tokens import link_to_print, token_for
 from quorumlab.tasks.session import REPORT, ProgressListener, Session
 
 MOST_ERRORS = 5
@@ -180,10 +180,8 @@ class Terminal(ProgressListener):
             self.console.print(f"MLflow   {link}", markup=False, soft_wrap=True)
 
     def _link(self, session: Session, address: str) -> str:
-        """Return a link that logs in, but only on a terminal: files and notebooks are kept and shared."""
-        if not self.console.file.isatty():
-            return address
-        return with_token(address, token_for(address, session.workspace.folder))
+        token = token_for(address, session.workspace.folder)
+        return link_to_print(address, token, self.console.file)
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
         """Create a progress bar per point, or a single bar if there are many points.

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import hmac
 from pathlib import Path
+from typing import IO
 from urllib.parse import urlsplit
 
 from quorumlab.tasks.services.service_processes import (
@@ -37,6 +38,11 @@ def token_for(url: str, workspace: Path) -> str | None:
     is_own = any(address_of(workspace, name) == origin for name in (MLFLOW, DASHBOARD))
     password = password_of(workspace) if is_own else None
     return token_of(password) if password else None
+
+
+def link_to_print(url: str, token: str | None, stream: IO[str]) -> str:
+    """Return a link that logs in, but only for a terminal: files and notebooks are kept and shared."""
+    return with_token(url, token) if stream.isatty() else url
 
 
 def with_token(url: str, token: str | None) -> str:

@@ -6,7 +6,7 @@ Every transaction takes SQLite's write lock when it begins. Taking the lock late
 SQLite does not let a transaction wait for that lock once it has read data, and Prefect's
 `with_for_update` deadlocks in nested sessions.
 
-Under `up`, a login to this server also logs the browser in to MLflow and the dashboard.
+Under `up` and Compose, a login to this server also logs the browser in to MLflow and the dashboard.
 """
 
 from __future__ import annotations
@@ -56,14 +56,14 @@ def wait_while_busy() -> None:
         set_database_config(WaitingSqlite(connection_url=url))
 
 
-def _share_login(token: str) -> None:
+def _share_login(password: str) -> None:
     """Add `offering_cookie` to the application that Prefect's command will build."""
     from prefect.server.api import server
 
     create_app = server.create_app
 
     def create_with_cookie(*arguments: Any, **options: Any) -> Any:
-        return offering_cookie(create_app(*arguments, **options), token)
+        return offering_cookie(create_app(*arguments, **options), password)
 
     server.create_app = create_with_cookie
 
@@ -73,8 +73,8 @@ def serve(*options: str) -> None:
     from prefect.cli import app  # a temporary server does not need this slow import
 
     wait_while_busy()
-    if token := os.environ.get(VARIABLE):
-        _share_login(token)
+    if password := os.environ.get(VARIABLE):
+        _share_login(password)
     sys.argv = ["prefect", "server", "start", *options]
     app()
 

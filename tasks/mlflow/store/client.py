@@ -25,6 +25,7 @@ from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.mlflow.store.connections import keeping_connections
 from quorumlab.tasks.mlflow.store.database import DATABASE, FILES, provide_database
+from quorumlab.tasks.mlflow.store.netrc import prefer_login_of
 from quorumlab.tasks.services.service_tokens import token_for
 
 if TYPE_CHECKING:  # importing mlflow takes seconds
@@ -148,7 +149,9 @@ def mlflow_client(
                         with direct_client(pooled_address, workspace / DATABASE) as client:
                             yield client
             else:
-                yield MlflowClient(tracking_uri=_with_own_login(address, workspace))
+                with_login = _with_own_login(address, workspace)
+                prefer_login_of(with_login)
+                yield MlflowClient(tracking_uri=with_login)
     except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:
         reason = without_logins(_cause(error))
         raise failure(place=without_logins(address), reason=reason) from error

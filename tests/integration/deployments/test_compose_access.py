@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 import httpx
 import psycopg
 import pytest
+from playwright.sync_api import expect
 
+from tests.support.browser.fixtures import chromium, page
+from tests.support.browser.prefect_pages import log_in
 from tests.support.services.composed import (
     PASSWORDS,
     Composed,
@@ -18,7 +22,13 @@ from tests.support.services.composed import (
 )
 from tests.support.services.postgres import Postgres
 
+__all__ = ["chromium", "page"]
 SERVERS = ("prefect", "mlflow", "dashboard")
+PAGES = [
+    ("mlflow", "/api/2.0/mlflow/experiments/search?max_results=1"),
+    ("mlflow", "/api/2.0/mlflow-artifacts/artifacts"),
+    ("dashboard", "/live"),
+]
 UPGRADE = {
     "Connection": "Upgrade",
     "Upgrade": "websocket",
@@ -51,22 +61,61 @@ def test_prefect_asks_who_is_there(composed: Composed) -> None:
     assert without_token.status_code == 403
 
 
+def login(composed: Composed) -> dict[str, str]:
+    return {"Authorization": f"Bearer {composed.variables['PREFECT_AUTH_STRING']}"}
+
+
+@pytest.mark.parametrize(("service", "path"), PAGES)
+def test_composed_results_need_the_password(composed: Composed, service: str, path: str) -> None:
+    url = address(composed, service, path)
+    assert httpx.get(url).status_code == 401
+    assert httpx.get(url, headers={"Authorization": "Bearer admin:other"}).status_code == 401
+    assert httpx.get(url, headers=login(composed)).status_code == 200
+
+
+@pytest.mark.parametrize("service", ["worker", "dashboard"])
+def test_clients_log_in_to_mlflow(composed: Composed, service: str) -> None:
+    token = composed.environment(service)["MLFLOW_TRACKING_TOKEN"]
+    url = address(composed, *PAGES[0])
+    assert httpx.get(url, headers={"Authorization": f"Bearer {token}"}).status_code == 200
+
+
+def test_login_to_prefect_opens_mlflow_and_the_dashboard(composed: Composed, page) -> None:
+    log_in(page, address(composed, "prefect", ""), composed.variables["PREFECT_AUTH_STRING"])
+    assert [page.goto(address(composed, *each)).status for each in PAGES] == [200] * len(PAGES)
+
+
+@pytest.mark.parametrize(
+    ("service", "host", "path", "title"),
+    [
+        ("mlflow", "localhost", "/#/experiments", "MLflow"),
+        ("dashboard", "127.0.0.1", "/?experiment=a", "quorumlab"),
+    ],
+)
+def test_page_asks_for_the_password_and_opens(composed, page, service, host, path, title) -> None:
+    url = address(composed, service, path).replace("127.0.0.1", host)
+    page.goto(url)
+    page.get_by_label("Password").fill(composed.variables["PREFECT_AUTH_STRING"])
+    with page.expect_navigation():
+        page.get_by_role("button", name="Log in").click()
+    assert page.url.startswith(url)
+    expect(page).to_have_title(re.compile(f"^(?!Log in).*{title}"))
+
+
 def test_mlflow_answers_those_alone_who_call_it_by_its_names(composed: Composed) -> None:
-    page = address(composed, "mlflow", "/api/2.0/mlflow/experiments/search?max_results=1")
-    assert httpx.get(page).status_code == 200
-    assert httpx.get(page, headers={"Host": "evil.example.org"}).status_code == 403
+    foreign = login(composed) | {"Host": "evil.example.org"}
+    assert httpx.get(address(composed, *PAGES[0]), headers=foreign).status_code == 403
 
 
 def test_dashboard_lets_no_page_of_others_in(composed: Composed) -> None:
-    page = address(composed, "dashboard", "/_stcore/stream")
+    url = address(composed, "dashboard", "/_stcore/stream")
+    foreign = login(composed) | {"Origin": "http://evil.example.org"}
+    rebound = foreign | {"Host": "evil.example.org"}
     codes = []
-    for origin in (page, "http://evil.example.org"):
-        with httpx.stream("GET", page, headers={**UPGRADE, "Origin": origin}) as reply:
+    for headers in (login(composed) | {"Origin": url}, {"Origin": url}, foreign, rebound):
+        with httpx.stream("GET", url, headers=UPGRADE | headers) as reply:
             codes.append(reply.status_code)
-    assert codes == [101, 403]
-    rebound = {"Host": "evil.example.org", "Origin": "http://evil.example.org"}
-    with httpx.stream("GET", page, headers=UPGRADE | rebound) as reply:
-        assert reply.status_code == 403
+    assert codes == [101, 403, 403, 403]
 
 
 def test_roles_reach_their_own_database_alone(composed: Composed) -> None:

@@ -8,6 +8,7 @@ import re
 import secrets
 import subprocess
 
+import httpx
 import pytest
 from mlflow import MlflowClient
 from playwright.sync_api import expect
@@ -112,7 +113,7 @@ def test_sweep_from_the_form_survives_a_killed_worker_and_a_restart_of_postgresq
     ray_worker = compose("exec", "--no-TTY", "ray-worker", "hostname")
     assert printed.splitlines().count(f"simulated on {ray_worker.strip()}") == 8
 
-    client = MlflowClient(MLFLOW)
+    client = MlflowClient(MLFLOW.replace("//", f"//{compose.prefect.password}@"))
     groups = [group.experiment_id for group in client.search_experiments()]
     found = client.search_runs(groups, "tags.`quorumlab.experiment` = 'shares'")
     points = sorted(
@@ -159,8 +160,12 @@ def test_schedule_fires(compose):
     compose.prefect.expect_completed(flow_run["id"])
 
 
-@pytest.mark.usefixtures("compose")
-def test_dashboard_reads_the_ledger(page):
+def test_dashboard_reads_the_ledger(compose, page):
+    assert [httpx.get(server).status_code for server in (MLFLOW, DASHBOARD)] == [401, 401]
+    page.goto(DASHBOARD)
+    page.get_by_label("Password").fill(compose.prefect.password)
+    with page.expect_navigation():
+        page.get_by_role("button", name="Log in").click()
     dashboard = Dashboard(page, DASHBOARD)
     page.goto(f"{DASHBOARD}/live?experiment=shares")
     expect(dashboard.page.get_by_text("8 of 8 runs finished")).to_be_visible()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 from pathlib import Path
 from typing import Any
 
@@ -32,7 +33,7 @@ def image_settings() -> tuple[dict[str, str], list[str]]:
     text = (DEPLOYMENTS / "Dockerfile").read_text().replace("\\\n", " ")
     (environment,) = re.findall(r"^ENV (.*)$", text, re.MULTILINE)
     (check,) = re.findall(r"^HEALTHCHECK .*?CMD (.*)$", text, re.MULTILINE)
-    return dict(word.split("=", 1) for word in environment.split()), json.loads(check)
+    return dict(word.split("=", 1) for word in shlex.split(environment)), json.loads(check)
 
 
 def patched_resources() -> list[dict[str, Any]]:

@@ -12,12 +12,14 @@ import jsonschema
 import pytest
 import yaml
 
+from quorumlab.flows.environment import QUIET, SETTINGS
 from tests.unit.deployments.manifests import (
     BASE,
     DEPLOYMENTS,
     ROOT,
     WORKLOADS,
     documents,
+    image_settings,
     of_kind,
     patched_resources,
     read_settings,
@@ -155,13 +157,21 @@ def test_services_lead_to_a_port_of_a_workload() -> None:
 
 
 def test_compose_and_kubernetes_start_the_same() -> None:
+    """In Kubernetes, the ingress asks for the login, so the servers run as their makers start them."""
+    plain = {"prefect": ["prefect", "server", "start"], "mlflow": ["mlflow", "server"]}
     for name, pod in PODS.items():
         container, service = pod["containers"][0], SERVICES.get(name, {})
         if name in TEMPLATES:
-            assert container.get("args") == service.get("command")
+            assert container.get("args") == plain.get(name, service.get("command"))
             assert service["image"].startswith(container["image"])
         else:
             assert container["image"].endswith(f":{version('quorumlab')}")
+
+
+def test_image_is_as_quiet_as_a_command() -> None:
+    image = image_settings()[0]
+    assert QUIET.items() <= image.items()
+    assert all(image[name] == SETTINGS[name] for name in image.keys() & SETTINGS.keys())
 
 
 def test_image_copies_files_that_exist_and_runs_as_an_ordinary_user() -> None:

@@ -106,7 +106,9 @@ def test_results_need_the_password_of_the_workspace(services, name, request_line
     assert answer.status_code == httpx.codes.UNAUTHORIZED
 
 
-def test_commands_log_in_to_mlflow_and_store_no_token(services, monkeypatch):
+def test_commands_log_in_to_mlflow_and_store_no_token(services, monkeypatch, tmp_path):
+    (netrc := tmp_path / "netrc").write_text("default login anonymous password ada@example.org\n")
+    monkeypatch.setitem(services.program.environment, "NETRC", str(netrc))
     workspace = services.program.workspace
     address = services.entries["MLflow"]["address"]
     with httpx.Client(follow_redirects=True, timeout=PATIENCE_SECONDS) as browser:

@@ -68,7 +68,7 @@ def test_up_replaces_servers_that_have_another_password(services: Services) -> N
     file.unlink()
     again = services.up()
     for name in ("MLflow", "dashboard"):
-        assert services.link(name) in again.stdout
+        assert f"{services.entries[name]['address']}\n" in again.stdout, "a pipe gets no token"
         with httpx.Client(follow_redirects=True, timeout=PATIENCE_SECONDS) as browser:
             assert browser.get(services.link(name)).is_success
 

@@ -17,7 +17,7 @@ PASSWORD = "quorumlab:first"
 TOKEN = token_of(PASSWORD)
 OTHER_TOKEN = token_of("quorumlab:second")
 RESULTS = PlainTextResponse("results")
-GUARDED = requiring_login(RESULTS, TOKEN, ["/health"])
+GUARDED = requiring_login(RESULTS, PASSWORD, ["/health"])
 
 
 def ask(app, path, method="GET", cookies=None, **options):
@@ -81,8 +81,25 @@ def test_link_is_exchanged_for_a_cookie(link, page):
     assert ask(GUARDED, page, cookies=answer.cookies).text == "results"
 
 
+@pytest.mark.parametrize("typed", [PASSWORD, f" {PASSWORD} ", TOKEN])
+def test_password_on_the_page_is_exchanged_for_a_cookie(typed):
+    form = {"data": {"password": typed}, "headers": {"Accept": "text/html"}}
+    answer = ask(GUARDED, "/live?experiment=a", "POST", **form)
+    assert (answer.status_code, answer.headers["location"]) == (303, "/live?experiment=a")
+    assert ask(GUARDED, "/live", cookies=answer.cookies).text == "results"
+    other_tab = ask(GUARDED, "/live", "POST", cookies=answer.cookies, **form)
+    assert other_tab.status_code == httpx.codes.SEE_OTHER
+
+
+@pytest.mark.parametrize("typed", ["", "first", "quorumlab:second", "\N{SNOWMAN}", "x" * 10_000])
+def test_page_asks_again_after_a_wrong_password(typed):
+    refusal = ask(GUARDED, "/", "POST", data={"password": typed}, headers={"Accept": "text/html"})
+    assert (refusal.status_code, dict(refusal.cookies)) == (401, {})
+    assert "That is not the password" in refusal.text
+
+
 def test_browser_is_logged_in_to_two_workspaces_at_once():
-    other = requiring_login(RESULTS, OTHER_TOKEN, [])
+    other = requiring_login(RESULTS, "quorumlab:second", [])
     cookies = ask(GUARDED, f"/?token={TOKEN}").cookies
     assert ask(other, "/", cookies=cookies).status_code == httpx.codes.UNAUTHORIZED
     cookies.update(ask(other, f"/?token={OTHER_TOKEN}").cookies)
@@ -90,7 +107,7 @@ def test_browser_is_logged_in_to_two_workspaces_at_once():
 
 
 def test_login_to_prefect_counts_for_the_other_pages():
-    prefect = offering_cookie(RESULTS, TOKEN)
+    prefect = offering_cookie(RESULTS, PASSWORD)
     browser = {"Sec-Fetch-Site": "same-origin"}
     assert not ask(prefect, "/api", headers=browser, auth=("quorumlab", "second")).cookies
     cookies = ask(prefect, "/api", headers=browser, auth=("quorumlab", "first")).cookies

@@ -1,0 +1,33 @@
+"""Let the login in MLflow's address take precedence over `~/.netrc`, as it does for curl.
+
+MLflow's client uses Requests, which replaces that login, and also the header `Authorization`, with
+a matching or `default` entry of `~/.netrc`. MLflow can prevent this only through environment
+variables, which a model would inherit. So this module wraps the function with which Requests reads
+the file. Requests to all other addresses stay as they are.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+from urllib.parse import urlsplit
+
+_WITH_LOGIN: set[str | None] = set()
+"""The hosts to which `prefer_login_of` applies."""
+
+
+def prefer_login_of(address: str) -> None:
+    """Make this process ignore `~/.netrc` in requests to a host that have a login of their own."""
+    parts = urlsplit(address)
+    if parts.password:
+        import requests
+
+        _WITH_LOGIN.add(parts.hostname)
+        sessions: Any = requests.sessions
+        sessions.get_netrc_auth = _netrc_login
+
+
+def _netrc_login(url: str) -> tuple[str, str] | None:
+    from requests.utils import get_netrc_auth
+
+    parts = urlsplit(url)
+    return None if parts.password and parts.hostname in _WITH_LOGIN else get_netrc_auth(url)
