@@ -93,13 +93,14 @@ def run_named(
         open_session(plan.name, config, listener=listener, log=stages.log) as opened,
         ending_left_runs(opened.workspace.folder, opened.note),
     ):
-        session = replace(_with_pages(opened), as_submitted=named.as_submitted)
+        session = replace(opened, as_submitted=named.as_submitted)
         if kept is not None:
             (session.note if kept.is_expected else session.warn)(str(kept))
         earlier_experiments = predecessors(
             session
         )  # after `register`, this experiment would be the latest
         plan = stages.run(register, session, plan)
+        session = _with_pages(session, stages)
         session.listener.registered(session)
         restore_lost_tables(session)
         if not named.is_complete:  # or the answer, which follows at once, has the same warnings
@@ -144,7 +145,8 @@ def _give_up_extension(
     """Restore an experiment's earlier result, and report its extension under another name."""
     extension_name = set_extension_aside(session.ledger, session.workspace, session.name)
     config = with_name(session.config, extension_name)
-    outcome = _report(replace(session, name=extension_name, config=config), stages, effort)
+    extension = _with_pages(replace(session, name=extension_name, config=config), stages)
+    outcome = _report(extension, stages, effort)
     raise extension_failed(session.name, extension_name, _why_unfinished(outcome))
 
 
@@ -194,11 +196,15 @@ def report_experiment(
         open_session(name, config, listener=listener, log=stages.log) as session,
         ending_left_runs(session.workspace.folder, session.note),
     ):
-        return _report(_with_pages(session), stages)
+        return _report(_with_pages(session, stages), stages)
 
 
-def _with_pages(session: Session) -> Session:
-    return replace(session, pages=experiment_pages(session.name, session.workspace.folder))
+def _with_pages(session: Session, stages: Orchestrator) -> Session:
+    experiment = session.experiment()
+    stages.attach(experiment)  # first, so that the link to Prefect leads to this flow run
+    return replace(
+        session, pages=experiment_pages(experiment.permanent_id, session.workspace.folder)
+    )
 
 
 @contextmanager

@@ -7,6 +7,7 @@ A page therefore keeps no connection. It passes a function of the ledger to `com
 `query(run_table, name)`. That opens the ledger for reading, and caches the answer until the ledger
 changes. If the ledger is unavailable, the visitor sees the last answer with a warning. `queries.py` has
 the functions that several pages share, and `components.live` makes a part of a page refresh itself.
+`selection.py` keeps the chosen experiments and run in the address, and from page to page.
 
 The page *Network* simulates a run again instead of storing its nodes. Rows for each node and step
 would be far larger than the rest of the ledger, and a replay can be checked against the stored

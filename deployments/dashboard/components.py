@@ -17,7 +17,7 @@ import pandas as pd
 import streamlit as st
 from sqlalchemy.exc import DBAPIError
 
-from quorumlab.dashboard.queries import experiments, open_ledger, run_table
+from quorumlab.dashboard.queries import open_ledger
 from quorumlab.flows.config.files.choices import registered_models
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.experiment_pages import prefect_pages
@@ -137,74 +137,6 @@ def live(part: Callable[..., None], *arguments: Any) -> None:
     """Show a page fragment that refreshes at the interval set in the sidebar."""
     seconds = st.session_state.get("every", 5)
     st.fragment(partial(part, *arguments), run_every=seconds or None)()
-
-
-def choose_experiment(*, has_label: bool = True, default: str | None = None) -> str | None:
-    """Show the experiment selector and return the choice, if any. The default is the latest."""
-    if workspace().has_ledger or st.session_state.get("answers"):
-        found = query(experiments)
-        if found is None:
-            return None
-        if found:
-            return _choose_among(list(found), default, has_label=has_label)
-    st.info(
-        "This workspace has no experiment. Run one to see it here: `quorumlab run +study=quickstart`",
-        icon=":material/info:",
-    )
-    return None
-
-
-def _choose_among(names: list[str], default: str | None, *, has_label: bool) -> str | None:
-    """Show the selector, and keep its choice in the address.
-
-    Streamlit's own binding would drop the first option from the address, and ignore an unknown name.
-    """
-
-    def note_choice() -> None:
-        st.query_params["experiment"] = st.session_state["experiment"] or ""
-
-    wanted = st.query_params.get("experiment") or default or names[0]
-    chosen = wanted if wanted in names else None
-    st.session_state["experiment"] = chosen
-    label: Any = "visible" if has_label else "collapsed"
-    st.selectbox(
-        "Experiment",
-        names,
-        index=None if chosen is None else 0,
-        key="experiment",
-        on_change=note_choice,
-        label_visibility=label,
-    )
-    if chosen is None:
-        show_unknown(wanted)
-    else:
-        st.query_params["experiment"] = chosen
-    return chosen
-
-
-def show_unknown(name: str) -> None:
-    """Say that the address names an experiment that does not exist."""
-    st.warning(f"This workspace has no experiment {for_markdown(name)}. Choose another one.")
-
-
-def choose_run(name: str, *, default: str | None = None) -> Any:
-    """Show the run selector and return its `run_table` row, or None if no run has started.
-
-    `default` is the key of the run to begin with.
-    """
-    table = query(run_table, name)
-    if table is None:
-        return None
-    begun = table[table["steps"] > 0].set_index("run", drop=False)
-    if begun.empty:
-        st.info("No run has started yet.", icon=":material/info:")
-        return None
-    caption = begun["point"] + ", replicate " + begun["replicate"].astype(str)
-    caption += " (" + begun.index.str[:12] + ", " + begun["state"] + ")"
-    keys = list(begun.index)
-    place = keys.index(default) if default in keys else 0
-    chosen = st.selectbox("Run", keys, place, format_func=caption.to_dict().__getitem__, key="run")
-    return begun.loc[chosen].to_dict()  # SQLite would treat NumPy numbers as bytes
 
 
 def tile(title: str, value: str, note: str = "") -> None:

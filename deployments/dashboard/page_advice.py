@@ -10,6 +10,7 @@ import streamlit as st
 
 from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import experiments
+from quorumlab.dashboard.selection import choose_experiment
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.monitoring.issues import SEVERITIES
@@ -29,9 +30,10 @@ def show() -> None:
     """Show the page."""
     st.title("Advice")
     ui.live(_advice)
-    name = ui.choose_experiment()
-    if name is None:
+    experiment = choose_experiment()
+    if experiment is None:
         return
+    name = experiment.name
     st.subheader("Duration of operations")
     table = operations(read_summary(ui.workspace(), name))
     if table.empty:

@@ -5,9 +5,10 @@ from __future__ import annotations
 import streamlit as st
 from rich.console import Console
 
-from quorumlab.dashboard.components import choose_experiment, query, show_unknown, workspace
-from quorumlab.dashboard.queries import experiments, point_labels
+from quorumlab.dashboard.components import query
+from quorumlab.dashboard.queries import Listed, point_labels
 from quorumlab.dashboard.reports import show_page
+from quorumlab.dashboard.selection import BASELINE, METRIC, choose_experiments, recall, remember
 from quorumlab.flows.comparing.against import compare_against, have_same_points
 from quorumlab.flows.comparing.experiments import compare_experiments
 from quorumlab.sim_core.errors import UserError
@@ -26,41 +27,71 @@ MAX_RUNS = 20_000
 def show() -> None:
     """Show the page."""
     st.title("Compare")
-    known = query(experiments) if workspace().has_ledger else None
-    if not known:
-        choose_experiment()  # shows the hint for an empty workspace
+    chosen = choose_experiments()
+    if chosen is None:
         return
-    linked = st.query_params.get("experiment", "")
-    first = [name for name in known if name == linked] if linked else list(known)[:1]
-    if not first:
-        show_unknown(linked)
-    names = st.multiselect("Experiments", known, first, max_selections=10, key="compared")
-    if not names:
+    if not chosen:
         st.info("Choose an experiment.", icon=":material/info:")
         return
-    labels = query(labels_of, tuple(names))
+    names = [each.name for each in chosen]
     left, right = st.columns(2)
-    baseline = left.selectbox(
-        "Baseline", labels or (), index=None, key="baseline", placeholder="as in the experiment"
-    )
-    metric = right.text_input(
-        "Metric", key="metric", placeholder="the main ones, or NAME:lower, NAME:higher"
-    )
+    with left:
+        baseline = _choose_baseline(chosen)
+    with right:
+        metric = _choose_metric()
     with st.spinner("Comparing points"):
-        if len(names) == 1 and not baseline and not metric.strip():
+        if len(names) == 1 and not baseline and not metric:
             page = query(own_report, names[0])
         else:
-            page = query(compare, tuple(names), baseline, metric.strip())
+            page = query(compare, tuple(names), baseline, metric)
     if page is not None:
         file = f"{'_'.join(names)}.html"
         st.download_button("Download this page", page, file, on_click="ignore")
         show_page(page, f"Results of {', '.join(names)}")
 
 
-def labels_of(ledger: Ledger, names: tuple[str, ...]) -> list[str]:
-    """Return point labels, as EXPERIMENT/POINT if there are several experiments."""
-    prefixes = {name: f"{name}/" if len(names) > 1 else "" for name in names}
-    return [p + label for name, p in prefixes.items() for label in point_labels(ledger, name)]
+def _choose_baseline(chosen: list[Listed]) -> str | None:
+    labels = query(labels_of, tuple(chosen)) or {}
+    keys = {label: key for key, label in labels.items()}
+    baseline = next((labels[key] for key in recall(BASELINE) if key in labels), None)
+    st.session_state[BASELINE] = baseline
+    st.selectbox(
+        "Baseline",
+        list(keys),
+        index=None,
+        key=BASELINE,
+        on_change=lambda: remember(
+            BASELINE, [keys[new]] if (new := st.session_state[BASELINE]) else []
+        ),
+        placeholder="as in the experiment",
+    )
+    remember(BASELINE, [keys[baseline]] if baseline else [])
+    return baseline
+
+
+def _choose_metric() -> str:
+    metric = next(iter(recall(METRIC)), "").strip()
+    st.session_state[METRIC] = metric
+    st.text_input(
+        "Metric",
+        key=METRIC,
+        on_change=lambda: remember(METRIC, [st.session_state[METRIC]]),
+        placeholder="the main ones, or NAME:lower, NAME:higher",
+    )
+    remember(METRIC, [metric] if metric else [])
+    return metric
+
+
+def labels_of(ledger: Ledger, chosen: tuple[Listed, ...]) -> dict[str, str]:
+    """Return point labels, as EXPERIMENT/POINT if there are several experiments.
+
+    The keys are for the address, so they have the experiment's ID.
+    """
+    return {
+        f"{each.permanent_id}/{label}": f"{each.name}/{label}" if len(chosen) > 1 else label
+        for each in chosen
+        for label in point_labels(ledger, each.name)
+    }
 
 
 def _expect_few_runs(ledger: Ledger, names: tuple[str, ...]) -> None:

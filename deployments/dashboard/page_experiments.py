@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from pathlib import Path
 from typing import NamedTuple
-from urllib.parse import urlencode
 
 import streamlit as st
 
-from quorumlab.dashboard.components import choose_experiment, query, workspace
+from quorumlab.dashboard.components import query, workspace
+from quorumlab.dashboard.selection import EXPERIMENT, show_empty_workspace
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.ledger.access import state_of
 from quorumlab.sim_core.ledger.store import Ledger
@@ -31,6 +31,7 @@ class Entry(NamedTuple):
     """An experiment in the list."""
 
     name: str
+    permanent_id: str
     state: str
     model: str
     n_points: int
@@ -50,7 +51,7 @@ def show() -> None:
     found = query(entries) if workspace().has_ledger else []
     if not found:
         if found is not None:
-            choose_experiment()  # shows the hint for an empty workspace
+            show_empty_workspace()
         return
     if len(found) > MAX_SHOWN:
         wanted = st.text_input("Name or model", key="search").strip().casefold()
@@ -66,6 +67,7 @@ def entries(ledger: Ledger) -> list[Entry]:
     return [
         Entry(
             each.name,
+            each.permanent_id,
             str(state_of(ledger, each)),
             name_of(str(each.config.get("program") or each.config["model"])),
             len(each.points),
@@ -93,7 +95,7 @@ def _show_entry(entry: Entry) -> None:
         st.markdown("\n".join([f"**{for_markdown(question)}**", "", *bullets]))
     if summary.n_warnings:
         st.caption(f"The report has {counted(summary.n_warnings, 'warning')}.")
-    chosen = urlencode({"experiment": entry.name})
+    chosen = f"{EXPERIMENT}={entry.permanent_id}"
     network = f" · [Network](network?{chosen})" if entry.model == "network" else ""
     st.markdown(f"[Report](live?{chosen}) · [Compare](compare?{chosen}){network}")
 

@@ -1,4 +1,4 @@
-"""The hash chain of a run, its proposals, and what happened to each of them."""
+"""The hash chain of a run, the signatures that were proposed in it, and what happened to each of them."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import streamlit as st
 from sqlalchemy import select
 
 from quorumlab.dashboard import components as ui
+from quorumlab.dashboard.selection import choose_experiment, choose_run
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.adversaries import Ballot
 from quorumlab.sim_core.built_in.engine.consensus import Outcome
@@ -22,8 +23,8 @@ MAX_NAMES = 12
 def show() -> None:
     """Show the page."""
     st.title("Ledger")
-    name = ui.choose_experiment()
-    run = ui.choose_run(name) if name else None
+    experiment = choose_experiment()
+    run = choose_run(experiment.name) if experiment else None
     if run is None:
         return
     with st.container(horizontal=True):
@@ -39,16 +40,17 @@ def show() -> None:
             st.success(f"All {run['steps']:,} blocks verified.")
     if run["model"] != "network":
         return
-    st.subheader("Proposals")
+    st.subheader("Signatures")
     first = st.number_input("From step", 0, run["steps"] - 1, key="first_step", width=200)
     table = ui.query(proposals, run["id"], int(first), ui.max_points())
     if table is None or table.empty:
-        st.info("No proposal since this step.", icon=":material/info:")
+        st.info("No signature was proposed since this step.", icon=":material/info:")
         return
-    ui.show_table(table, "Proposals: step, proposer, votes and outcome", key="proposals")
+    shown = table.rename(columns={"proposal": "signature"})
+    ui.show_table(shown, "Signatures: step, proposer, votes and outcome", key="proposals")
     if len(table) == ui.max_points():
         st.caption(f"The first {len(table):,}. Choose a later step to see others.")
-    chosen = int(st.selectbox("History of proposal", table["proposal"], key="proposal"))
+    chosen = int(st.selectbox("History of signature", table["proposal"], key="proposal"))
     row = table[table["proposal"] == chosen].iloc[0]
     last = run["steps"] if row.outcome == "pending" else int(row.decided)
     answers = ui.query(votes, run["id"], chosen, int(row.step), last)
@@ -56,7 +58,7 @@ def show() -> None:
         return
     events = history(row, answers)
     truth = "an attack" if row.is_true else "benign traffic"
-    caption = f"Proposal {chosen} by node {row.proposer} describes {truth}. It is {row.outcome}."
+    caption = f"Signature {chosen} by node {row.proposer} describes {truth}. It is {row.outcome}."
     st.caption(for_markdown(caption))
     if run["detail"] not in ("votes", "all"):
         st.caption("Votes are kept with ledger.detail=votes.")

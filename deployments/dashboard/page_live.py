@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import time
 from contextlib import suppress
 from typing import NamedTuple
 
 import streamlit as st
 
 from quorumlab.dashboard import components as ui
-from quorumlab.dashboard.queries import runs_by_factors
-from quorumlab.dashboard.reports import has_few_runs, paced_report
+from quorumlab.dashboard.queries import Listed, runs_by_factors
+from quorumlab.dashboard.reports import has_few_runs, paced, paced_report
+from quorumlab.dashboard.selection import choose_experiment
 from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, links_on
 from quorumlab.sim_core.errors import ServiceUnavailable
@@ -21,7 +23,6 @@ from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
-from quorumlab.tasks.report.files.result_folder import PAGE
 from quorumlab.tasks.services.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import IN_PREFECT
 
@@ -31,6 +32,7 @@ MIN_SAMPLES = 3
 class Progress(NamedTuple):
     """How far an experiment has come."""
 
+    permanent_id: str
     state: str
     counts: RunCounts
     n_failed: int
@@ -41,15 +43,16 @@ def show() -> None:
     """Show the page."""
     with st.container(horizontal=True, vertical_alignment="center"):
         st.title("Live", width="content")
-        name = ui.choose_experiment(has_label=False)
-        if name is None:
+        experiment = choose_experiment(has_label=False)
+        if experiment is None:
             return
-        has_report = _links(name)
-    ui.live(_results, name, has_report)
+        ui.live(_link_to_prefect, experiment)  # an extension has a new flow run
+        _link_to_mlflow(experiment)
+    ui.live(_results, experiment)
     if st.toggle("Runs", key="shows_runs"):
-        _runs(name)
+        ui.live(_runs, experiment)
     if st.toggle("Resources", key="shows_resources"):
-        _resources(name)
+        _resources(experiment.name)
 
 
 def progress_of(ledger: Ledger, name: str) -> Progress:
@@ -57,33 +60,39 @@ def progress_of(ledger: Ledger, name: str) -> Progress:
     experiment = find_experiment(ledger, name)
     n_failed = count_runs(ledger, name, HAS_ERROR)
     return Progress(
-        str(state_of(ledger, experiment)), run_counts(ledger, name), n_failed, experiment.updated_at
+        experiment.permanent_id,
+        str(state_of(ledger, experiment)),
+        run_counts(ledger, name),
+        n_failed,
+        experiment.updated_at,
     )
 
 
-def _links(name: str) -> bool:
-    """Show the buttons, and return whether one of them downloads the report."""
+def _link_to_prefect(experiment: Listed) -> None:
+    if address := experiment_pages(experiment.permanent_id, ui.workspace().folder).get(IN_PREFECT):
+        st.link_button("In Prefect", address)
+
+
+def _link_to_mlflow(experiment: Listed) -> None:
     folder = ui.workspace().folder
-    if prefect := experiment_pages(name, folder).get(IN_PREFECT):
-        st.link_button("In Prefect", prefect)
     # Only the workspace's own server is asked, and never an address that the ledger names.
     server = address_of(folder, MLFLOW)
     with suppress(ServiceUnavailable):  # the sidebar still links to MLflow's first page
-        if server and (mlflow := links_on(server, folder, name).get(ALL_POINTS)):
+        if server and (mlflow := links_on(server, folder, experiment.created_at).get(ALL_POINTS)):
             st.link_button("In MLflow", mlflow)
-    report = ui.workspace().experiment(name) / PAGE
-    has_report = report.is_file()
-    if has_report:
-        st.download_button(
-            "Download the report", report.read_bytes, f"{name}.html", on_click="ignore"
-        )
-    return has_report
 
 
-def _results(name: str, has_button: bool) -> None:  # noqa: FBT001 - `live` passes it by position
-    if not has_button and (ui.workspace().experiment(name) / PAGE).is_file():
-        st.rerun()  # the buttons are outside of the part that refreshes itself
-    progress = ui.query(progress_of, name)
+def _progress(experiment: Listed) -> Progress | None:
+    """Return the progress. If another experiment has taken the name, start the whole page again."""
+    progress = ui.query(progress_of, experiment.name)
+    if progress is not None and progress.permanent_id != experiment.permanent_id:
+        st.rerun()
+    return progress
+
+
+def _results(experiment: Listed) -> None:
+    name = experiment.name
+    progress = _progress(experiment)
     if progress is None:
         return
     counts = progress.counts
@@ -92,14 +101,15 @@ def _results(name: str, has_button: bool) -> None:  # noqa: FBT001 - `live` pass
     if progress.n_failed:
         words += f", :red[{progress.n_failed:,} failed]"
     if is_running and (activity := ActivityFiles(ui.workspace().folder).read(name)):
-        words += f"; {activity}"
+        words += f"; {activity.in_words(counts.runs - counts.finished - progress.n_failed)}"
     elif progress.state not in (*ENDED, State.RUNNING):
         words += for_markdown(f". To continue: quorumlab resume {name}")
+    row = st.container(horizontal=True, vertical_alignment="center")
     if progress.state == State.FINISHED:
-        st.markdown(words)
+        row.markdown(words, width="stretch")
     else:
         done = counts.kept_steps / max(1, counts.steps) + progress.n_failed / max(1, counts.runs)
-        st.progress(min(1.0, done), words)
+        row.progress(min(1.0, done), words)
     for at, issue in read_issues(ui.workspace().experiment(name)):
         if (
             issue.kind != "errors" or not progress.n_failed
@@ -109,7 +119,8 @@ def _results(name: str, has_button: bool) -> None:  # noqa: FBT001 - `live` pass
         st.info("The report appears with the first finished run.", icon=":material/info:")
     elif has_few_runs(counts.runs):
         version = progress.state, counts.finished, progress.n_failed, progress.updated_at
-        paced_report(name, version, is_running=is_running)
+        if page := paced_report(experiment, version, is_running=is_running):
+            row.download_button("Download the report", page, f"{name}.html", on_click="ignore")
 
 
 def _resources(name: str) -> None:
@@ -124,13 +135,21 @@ def _resources(name: str) -> None:
     )
 
 
-def _runs(name: str) -> None:
-    runs = ui.query(runs_by_factors, name)
-    if runs is None:
+def _runs(experiment: Listed) -> None:
+    progress = _progress(experiment)
+    if progress is None:
         return
+    is_running = progress.state == State.RUNNING
+    version = (
+        time.time() if is_running else progress
+    )  # the steps of running runs change at any time
+    kept = paced(runs_by_factors, experiment, version, is_running=is_running)
+    if kept is None:
+        return
+    runs = kept.answer
     states = runs["state"]
     state = st.segmented_control("State", list(states.unique()), key="state")
     rows = runs[states == state] if state else runs
     if len(rows) > ui.max_points():
         st.caption(f"The first {ui.max_points():,} of {len(rows):,} runs.")
-    ui.show_table(rows.head(ui.max_points()), f"Runs of {name}", key="runs")
+    ui.show_table(rows.head(ui.max_points()), f"Runs of {experiment.name}", key="runs")

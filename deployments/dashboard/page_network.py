@@ -18,6 +18,7 @@ from quorumlab.dashboard.network_charts import draw_nodes, draw_timeline
 from quorumlab.dashboard.network_replay import Replay, Snapshot, recorded_digests, replay_of
 from quorumlab.dashboard.page_ledger import proposals
 from quorumlab.dashboard.queries import USES, models_by_experiment, open_ledger
+from quorumlab.dashboard.selection import choose_experiment, choose_run
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.consensus import Outcome
 from quorumlab.sim_core.errors import UserError
@@ -49,9 +50,12 @@ def show() -> None:
     with st.container(horizontal=True):
         models = ui.query(models_by_experiment) if ui.workspace().has_ledger else None
         networks = (name for name, model in (models or {}).items() if model == "network")
-        name = ui.choose_experiment(default=next(networks, None))
-        run = ui.choose_run(name, default=ui.query(first_misled_run, name)) if name else None
-    if name is None or run is None:
+        experiment = choose_experiment(default=next(networks, None))
+        if experiment is None:
+            return
+        name = experiment.name
+        run = choose_run(name, default=ui.query(first_misled_run, name))
+    if run is None:
         return
     if run["model"] != "network":
         st.info("This page shows simulated networks only.")

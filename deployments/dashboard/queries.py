@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import NamedTuple
 
 import pandas as pd
 from sqlalchemy import event, func, select
@@ -45,6 +46,19 @@ def open_ledger(folder: Path) -> Iterator[Ledger]:
 def experiments(ledger: Ledger) -> dict[str, str]:
     """Return the state of each experiment, the latest first."""
     return {found.name: state_of(ledger, found) for found in ledger.experiments()}
+
+
+class Listed(NamedTuple):
+    """An experiment that a visitor can choose."""
+
+    name: str
+    permanent_id: str
+    created_at: float
+
+
+def list_experiments(ledger: Ledger) -> list[Listed]:
+    """Return the experiments, the latest first."""
+    return [Listed(each.name, each.permanent_id, each.created_at) for each in ledger.experiments()]
 
 
 def run_table(ledger: Ledger, name: str) -> pd.DataFrame:

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Hashable
-from functools import partial
+from collections.abc import Callable, Hashable
+from typing import Any
 
 import streamlit as st
 from sqlalchemy.exc import DBAPIError
 
 from quorumlab.dashboard.components import workspace
-from quorumlab.dashboard.pacing import Pacer
-from quorumlab.dashboard.queries import open_ledger
+from quorumlab.dashboard.pacing import Kept, Pacer
+from quorumlab.dashboard.queries import Listed, open_ledger
 from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.history.night_pages import verdict_in
@@ -34,23 +35,44 @@ def has_few_runs(n_runs: int) -> bool:
     return n_runs <= MAX_RUNS
 
 
-def paced_report(name: str, version: Hashable, *, is_running: bool) -> None:
-    """Show the report of an experiment. While that runs, the report is made only as often as is cheap."""
-    place = workspace()
-    # An experiment's state is final before its figures and its verdict are written.
-    files = [place.experiment(name) / each for each in (PAGE, FILE)]
-    times = tuple(file.stat().st_mtime_ns for file in files if file.is_file())
-    compute = partial(_page_of, name)
+def paced(
+    function: Callable[[Ledger, str], Any],
+    experiment: Listed,
+    version: Hashable,
+    *,
+    is_running: bool,
+) -> Kept | None:
+    """Run a costly query on an experiment. While that runs, do so only as often as is cheap.
+
+    If the query fails, show the error and return None.
+    """
+    folder = workspace().folder
+
+    def compute() -> Any:
+        with open_ledger(folder) as ledger:
+            return function(ledger, experiment.name)
+
     try:
-        kept = PACER.get((place.folder, name), (version, times), compute, may_wait=is_running)
+        return PACER.get((folder, experiment, function), version, compute, may_wait=is_running)
     except (QuorumlabError, DBAPIError, OSError) as error:
         st.error(for_markdown(str(error)), icon=":material/error:")
-        return
-    show_page(kept.answer, f"Report of {name}")
+        return None
+
+
+def paced_report(experiment: Listed, version: Hashable, *, is_running: bool) -> str | None:
+    """Show the report of an experiment, and return its HTML."""
+    # An experiment's state is final before its figures and its verdict are written.
+    files = [workspace().experiment(experiment.name) / each for each in (PAGE, FILE)]
+    times = tuple(file.stat().st_mtime_ns for file in files if file.is_file())
+    kept = paced(_page_of, experiment, (version, times), is_running=is_running)
+    if kept is None:
+        return None
+    show_page(kept.answer, f"Report of {experiment.name}")
     if is_running and (wait := kept.due_at - time.time()) > 0:
         st.caption(
             f"The next report is due in {in_units(wait)}, so that the runs are not slowed down."
         )
+    return str(kept.answer)
 
 
 def show_page(page: str, title: str) -> None:
@@ -61,6 +83,5 @@ def show_page(page: str, title: str) -> None:
     )
 
 
-def _page_of(name: str) -> str:
-    with open_ledger(workspace().folder) as ledger:
-        return SoFar(ledger, name).page(verdict_in(workspace().experiment(name)))
+def _page_of(ledger: Ledger, name: str) -> str:
+    return SoFar(ledger, name).page(verdict_in(workspace().experiment(name)))

@@ -8,7 +8,7 @@ import pandas as pd
 
 from quorumlab.sim_core.figures.charts.theme import series
 from quorumlab.sim_core.results.series.spans import mean_samples
-from quorumlab.sim_core.system.machine.operating_system import allowed_processors
+from quorumlab.tasks.monitoring.sampling import OTHERS
 
 MAX_X_VALUES = 300
 WIDTH = 400
@@ -18,10 +18,12 @@ def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:
     """Plot the CPU and memory use of the last command. See `read_resources`."""
     history = history.iloc[np.flatnonzero(history["seconds"] == 0)[-1] :]
     means, notes = mean_samples(history, MAX_X_VALUES)
+    # Both are shares of the command's processors, which need not be those of the dashboard.
+    others = means[OTHERS].clip(upper=100)
     panels = {
         "processors in use (% of all)": {
-            "this experiment": means["process_tree_cpu_percentage"] / len(allowed_processors()),
-            "other programs": means["other_programs_cpu_percentage"],
+            "this experiment": (means["cpu_utilization_percentage"] - others).clip(lower=0),
+            "other programs": others,
         },
         "resident memory (MB)": {
             "driver": means["driver_rss_megabytes"],

@@ -35,7 +35,7 @@ from prefect.utilities.annotations import opaque
 
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_named
-from quorumlab.flows.services.experiment_pages import experiment_pages
+from quorumlab.flows.services.experiment_pages import experiment_pages, record_flow_run
 from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.flows.services.prefect.heartbeats import heartbeats
 from quorumlab.flows.services.prefect.server import expect_server, is_temporary, logged_in
@@ -45,6 +45,7 @@ from quorumlab.sim_core.errors import (
     PrefectUnseen,
     ServiceUnavailable,
 )
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -72,13 +73,10 @@ class PrefectOrchestrator(Orchestrator):
     """Runs stages and batches as tasks of the current flow run."""
 
     def __init__(
-        self,
-        workspace: Path | None = None,
-        listener: ProgressListener | None = None,
-        name: str = "",
+        self, workspace: Path | None = None, listener: ProgressListener | None = None
     ) -> None:
-        """If the experiment's `workspace` and `name` are given, the artifacts link to its other pages."""
-        self._pages = experiment_pages(name, workspace) if workspace and name else {}
+        """If the experiment's `workspace` is given, the artifacts link to its other pages."""
+        self._pages: dict[str, str] = {}
         self._workspace = workspace
         self._listener = listener or ProgressListener()
         self._progress: ProgressArtifact | None = None
@@ -101,6 +99,12 @@ class PrefectOrchestrator(Orchestrator):
     def submit(self, batch: Batch, context: BatchContext) -> Any:
         """Start a batch as a task; return its future."""
         return prefect_tasks.simulate_in_batch.submit(batch.index, batch, context)
+
+    def attach(self, experiment: Experiment) -> None:
+        """Link the experiment and the current flow run with each other."""
+        if self._workspace is not None:
+            record_flow_run(experiment.permanent_id, self._workspace, str(flow_run.id))
+            self._pages = experiment_pages(experiment.permanent_id, self._workspace)
 
     def show_progress(self, done_steps: int, total_steps: int) -> None:
         """Update the progress bar of the flow run."""
@@ -211,8 +215,9 @@ def run_in_flow(work: FlowWork) -> None:
     config = work.config
     listener = work.listener
     prepare_environment(config.workspace)
-    mark_flow_run(open_workspace(config.workspace).folder, work.name)
-    stages = PrefectOrchestrator(config.workspace, listener, work.name)
+    workspace = open_workspace(config.workspace).folder
+    mark_flow_run(workspace, work.name)
+    stages = PrefectOrchestrator(workspace, listener)
     work.has_begun = True
     try:
         if work.named is None:

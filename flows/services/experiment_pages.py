@@ -1,11 +1,16 @@
-"""Links to an experiment in the dashboard and in Prefect. `mlflow_pages.py` has those to MLflow."""
+"""Links to an experiment in the dashboard and in Prefect. `mlflow_pages.py` has those to MLflow.
+
+Links are kept in logs, artifacts and notes, while names pass to other experiments and flow runs. So a link
+has the experiment's `permanent_id`, or the ID of a flow run.
+"""
 
 from __future__ import annotations
 
 import os
 from pathlib import Path
-from urllib.parse import urlencode
+from urllib.parse import quote
 
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.services.service_processes import DASHBOARD, PREFECT, address_of
 from quorumlab.tasks.session import IN_PREFECT, REPORT
 
@@ -16,15 +21,25 @@ def prefect_pages(workspace: Path) -> str | None:
     return address and address.rstrip("/").removesuffix("/api")
 
 
-def experiment_pages(name: str, workspace: Path) -> dict[str, str]:
-    """Return the URLs of an experiment by title, for the services that run.
-
-    Each command that works on the experiment has a flow run of its own. So the link to Prefect is a search
-    for the experiment's name, which stays valid.
-    """
+def experiment_pages(experiment_id: str, workspace: Path) -> dict[str, str]:
+    """Return the URLs of an experiment's report and latest flow run by title, for the services that run."""
     pages = {}
     if dashboard := address_of(workspace, DASHBOARD):
-        pages[REPORT] = f"{dashboard}/live?{urlencode({'experiment': name})}"
-    if prefect := prefect_pages(workspace):
-        pages[IN_PREFECT] = f"{prefect}/runs?{urlencode({'flow-run-search': name})}"
+        pages[REPORT] = f"{dashboard}/live?experiment={experiment_id}"
+    file = _latest_flow_run_file(experiment_id, workspace)
+    if file.is_file() and (prefect := prefect_pages(workspace)):
+        pages[IN_PREFECT] = f"{prefect}/runs/flow-run/{quote(file.read_bytes(), safe='')}"
     return pages
+
+
+def record_flow_run(experiment_id: str, workspace: Path, flow_run_id: str) -> None:
+    """Record a flow run as the latest that has worked on an experiment.
+
+    Raises:
+        FileWriteError: the workspace cannot be written.
+    """
+    write_whole(_latest_flow_run_file(experiment_id, workspace), flow_run_id)
+
+
+def _latest_flow_run_file(experiment_id: str, workspace: Path) -> Path:
+    return workspace / "flow_runs" / f"{experiment_id}.latest"

@@ -74,16 +74,18 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
         if server is None:
             return {}
         mark = Owner(ledger, experiment, place.folder).mark
-    return links_on(server, workspace, name, mark)
+    return links_on(server, workspace, experiment.created_at, mark)
 
 
-def links_on(server: str, workspace: Path, name: str, mark: str | None = None) -> dict[str, str]:
-    """Like `mlflow_links`, for a given server. `mark` identifies the workspace on a shared one.
+def links_on(
+    server: str, workspace: Path, created_at: float, mark: str | None = None
+) -> dict[str, str]:
+    """Like `mlflow_links`, for the experiment that began then. `mark` identifies the workspace on a shared server.
 
     Raises:
         ServiceUnavailable: the server does not answer.
     """
-    search_filter = runs_filter(name, mark)
+    search_filter = runs_filter(created_at, mark)
     login = _login(server, workspace)
     runs = _search_points(server, login, search_filter, "point")
     runs = runs or _search_points(server, login, search_filter, KINDS["point"])
@@ -165,7 +167,8 @@ def live_link(session: Session) -> str | None:
         return None
     import httpx
 
-    title = group_name(session.experiment())
+    experiment = session.experiment()
+    title = group_name(experiment)
     ui_url = _ui_base_url(server)
     caller = tracking.caller
     if caller is not None:
@@ -183,7 +186,7 @@ def live_link(session: Session) -> str | None:
         experiment_id = int(response.raise_for_status().json()["experiment"]["experiment_id"])
     except httpx.HTTPError, OSError, ValueError, KeyError:  # publishing reports the cause
         return f"{ui_url}/experiments?{ONLY_TRAINING}&experimentSearchFilter={quote(title)}"
-    search_filter = quote(runs_filter(session.name, None))
+    search_filter = quote(runs_filter(experiment.created_at, None))
     return f"{ui_url}/experiments/{experiment_id}/runs?{ONLY_TRAINING}&searchFilter={search_filter}"
 
 

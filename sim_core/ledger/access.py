@@ -49,6 +49,20 @@ def find_experiment(ledger: Ledger, name: str) -> Experiment:
     return found
 
 
+def current_name(ledger: Ledger, experiment: Experiment) -> str:
+    """Return the name that an experiment has now. It gets a dated one when another takes its name.
+
+    Raises:
+        UserError: the experiment has been deleted.
+    """
+    for stored in ledger.experiments():
+        if stored.permanent_id == experiment.permanent_id:
+            return stored.name
+    raise UserError(
+        f"the experiment {experiment.name} of these results has been deleted. Run it again"
+    )
+
+
 def state_of(ledger: Ledger, experiment: Experiment) -> str:
     """Return the state of an experiment, or `abandoned` if its process has died."""
     if experiment.state == State.RUNNING and not is_at_work(ledger.engine, experiment.name):

@@ -30,6 +30,7 @@ from sqlalchemy.orm import registry
 from sqlalchemy.schema import CreateIndex, CreateTable
 from sqlmodel import Field, SQLModel
 
+from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
 from quorumlab.sim_core.model_interface.registry import entry_kinds
 
@@ -62,6 +63,11 @@ class Experiment(LedgerModel, table=True):
     updated_at: float
     metrics: dict[str, Any] | None = Field(default=None, sa_column=Column(JSON(none_as_null=True)))
     """The model's descriptions of its metrics, by name."""
+
+    @property
+    def permanent_id(self) -> str:
+        """The ID by which links name the experiment. Unlike its name, it never passes to another one."""
+        return content_hash(float(self.created_at))[:12]
 
     @property
     def first_point(self) -> dict[str, Any]:

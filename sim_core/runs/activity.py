@@ -75,9 +75,21 @@ class Activity:
 
     def __str__(self) -> str:
         """Return the numbers of runs, and the time left."""
-        n_runs = sum(len(execution.run_keys) for execution in self.executing)
-        text = f"{n_runs:,} executing, {self.n_waiting:,} waiting"
-        if self.n_waiting and not n_runs:
+        return self.in_words(self._n_executing + self.n_waiting)
+
+    @property
+    def _n_executing(self) -> int:
+        return sum(len(execution.run_keys) for execution in self.executing)
+
+    def in_words(self, n_unfinished: int) -> str:
+        """Return the numbers of runs, which add up to at most `n_unfinished`, and the time left.
+
+        The ledger is newer than this snapshot, so runs that it counts as finished may still be listed here.
+        """
+        n_runs = max(0, min(self._n_executing, n_unfinished))
+        n_waiting = max(0, min(self.n_waiting, n_unfinished - n_runs))
+        text = f"{n_runs:,} executing, {n_waiting:,} waiting"
+        if n_waiting and not n_runs:
             return f"{text} for a worker"
         if any(execution.is_compiling for execution in self.executing):
             return f"{text}; the model is being compiled"

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.tasks.execution.scheduling.batches import Batch
 from quorumlab.tasks.execution.simulating.batch_context import BatchContext
@@ -42,6 +43,9 @@ class Orchestrator:
         if self._threads is None:
             self._threads = ThreadPoolExecutor(MAX_THREADS, thread_name_prefix="batch")
         return self._threads.submit(simulate_batch, batch, context, self.log)
+
+    def attach(self, experiment: Experiment) -> None:
+        """Called with the experiment that the following stages work on, once it is in the ledger."""
 
     def show_progress(self, done_steps: int, total_steps: int) -> None:
         """Report the number of committed steps somewhere other than the terminal."""

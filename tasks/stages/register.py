@@ -66,8 +66,6 @@ def register(session: Session, plan: Plan) -> Plan:
         use = use_of_name(ledger, plan, config, may_start_over=False)
     existing = use.existing
     plan = use.plan
-    # The experiment's creation time is also used to identify its failed runs in MLflow.
-    began = existing.created_at if existing else None
     if use.way == Way.REPLACE:
         from quorumlab.sim_core.ledger.upkeep.deletion import delete_experiment
         from quorumlab.tasks.history.deleted_files import remove_files
@@ -83,7 +81,7 @@ def register(session: Session, plan: Plan) -> Plan:
     reuse_notes = project.notes_before_registering(
         ledger, plan.name, config.model_dump(mode="json")
     )
-    write_plan(session, plan, existing, began)
+    write_plan(session, plan, existing)
     for note in (*reuse_notes, *project.notes_after_registering(ledger, plan.name)):
         session.note(note)
     if table_note:
@@ -122,7 +120,6 @@ def write_plan(
     session: Session,
     plan: Plan,
     existing: Experiment | None,
-    began: float | None = None,
     memory: Mapping[str, Any] | None = None,
 ) -> None:
     """Write an experiment and its runs to the ledger.
@@ -131,7 +128,6 @@ def write_plan(
         session: The experiment's session.
         plan: The runs to register.
         existing: The stored experiment that the plan continues or extends, if any.
-        began: The creation time of the experiment that this plan replaces, if any.
         memory: The state that the study's method keeps between rounds (`Round.memory`).
     """
     now = time.time()
@@ -160,7 +156,7 @@ def write_plan(
         points=points,
         environment=describe_environment() | {"model_version": load_model(config.model).version()},
         metrics=as_json(metrics_of(load_model(config.model), config)),
-        created_at=existing.created_at if existing else began or now,
+        created_at=existing.created_at if existing else now,
         updated_at=now,
     )
     Preparation.of(load_model(config.model)).prepare(plan.configs)

@@ -214,6 +214,8 @@ class Display:
         """Resume a live run left by an earlier command, or create a new live run."""
         if (run := place.earlier.find(content)) is not None:
             client.set_tag(run.info.run_id, SHOWN_BY, self._reminder.name)
+            # The run may be from an experiment without results, which this one has replaced.
+            client.set_tag(run.info.run_id, BEGAN, place.owner.tags[BEGAN])
             if content.parent:
                 client.set_tag(run.info.run_id, PARENT, self._runs[WHOLE].run_id)
             client.update_run(run.info.run_id, "RUNNING")

@@ -163,13 +163,10 @@ def comparison_page(group: str, runs: Sequence[str]) -> str:
     return f"#/compare-runs?runs={ids}&experiments={groups}&{ONLY_TRAINING}"
 
 
-def runs_filter(name: str, mark: str | None) -> str:
-    """Return an MLflow filter for an experiment's runs.
+def runs_filter(created_at: float, mark: str | None) -> str:
+    """Return an MLflow filter for the runs of the experiment that began then, whatever its name is now.
 
     If `mark` is given, the filter matches only the runs of the workspace that this mark identifies.
-
-    >>> runs_filter("a", "0f")
-    "tags.`quorumlab.experiment` = 'a' AND tags.`quorumlab.workspace` = '0f'"
     """
-    name_filter = f"tags.`{EXPERIMENT}` = '{name}'"
-    return f"{name_filter} AND tags.`{MARK}` = '{mark}'" if mark else name_filter
+    own = f"tags.`{BEGAN}` = '{created_at!r}'"
+    return f"{own} AND tags.`{MARK}` = '{mark}'" if mark else own

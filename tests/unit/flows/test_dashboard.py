@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import re
 import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+import pandas as pd
 import pytest
 from starlette.requests import Request
 
@@ -20,14 +22,18 @@ from quorumlab.dashboard.page_compare import compare, labels_of
 from quorumlab.dashboard.page_ledger import history, proposals, votes
 from quorumlab.dashboard.queries import (
     experiments,
+    list_experiments,
     open_ledger,
     run_table,
     runs_by_factors,
 )
+from quorumlab.dashboard.resource_chart import resource_curves
 from quorumlab.sim_core.errors import LedgerFailed, UserError
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.runs.activity import Activity, Executing
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from tests.unit.flows.conftest import PAGES, REPLICATES, Show
+from tests.support.commands.inline import run_inline
+from tests.unit.flows.conftest import PAGES, REPLICATES, SIMULATION, Show
 
 NAME = "sweep"
 RUNS = 4 * REPLICATES
@@ -47,6 +53,26 @@ def sql(workspace: Path, statement: str) -> list[Any]:
         return database.execute(statement).fetchall()
 
 
+def ids_in(workspace: Path) -> dict[str, str]:
+    with open_ledger(workspace) as ledger:
+        return {each.name: each.permanent_id for each in list_experiments(ledger)}
+
+
+def address_of(page: Any) -> dict[str, list[str]]:
+    return {
+        key: [value] if isinstance(value, str) else value
+        for key, value in page.query_params.items()
+    }
+
+
+def reopened(show: Show, name: str, workspace: Path, address: dict[str, Any]) -> Any:
+    """Return a page as a new visitor of an address sees it."""
+    page = show(name, workspace)
+    page.session_state["selection"] = {}
+    page.query_params = dict(address)
+    return page.run()
+
+
 # --- pages --------------------------------------------------------------------------------
 
 
@@ -64,13 +90,14 @@ def test_first_page_lists_the_experiments_with_their_answers(finished, show):
     summary = json.loads((finished / "experiments" / NAME / "summary.json").read_text())
     shown = "\n".join(each.value for each in page.markdown).replace("\\", "")
     assert summary["answer"][1] in shown
-    assert f"(compare?experiment={NAME})" in shown
+    assert f"(compare?experiment={ids_in(finished)[NAME]})" in shown
 
 
 def test_address_keeps_its_experiment_and_an_unknown_one_gets_a_message(finished, show):
     page = show("advice", finished)
-    assert page.query_params["experiment"] in ("other", ["other"]), "although it is the latest"
-    assert page.selectbox[0].select(NAME).run().query_params["experiment"] in (NAME, [NAME])
+    ids = ids_in(finished)
+    assert address_of(page) == {"experiment": [ids["other"]]}, "although it is the latest"
+    assert address_of(page.selectbox[0].select(NAME).run()) == {"experiment": [ids[NAME]]}
     page.query_params["experiment"] = "gone"
     page.run()
     assert page.selectbox[0].value is None
@@ -78,10 +105,48 @@ def test_address_keeps_its_experiment_and_an_unknown_one_gets_a_message(finished
     assert page.selectbox[0].select("other").run().selectbox[0].value == "other"
 
 
-def test_ledger_page_shows_the_proposals_of_the_chosen_run(finished: Path, show: Show) -> None:
+@pytest.mark.parametrize("name", ["live", "compare", "network", "ledger", "advice"])
+def test_address_follows_its_experiment_when_the_name_is_used_again(name, copied, show):
+    address = address_of(reopened(show, name, copied, {"experiment": "other"}))
+    assert address["experiment"] == [ids_in(copied)["other"]], "a name is replaced by the ID"
+    run_inline(
+        copied,
+        "experiment.name=other",
+        "experiment.keep_old=true",
+        "experiment.replicates=1",
+        *SIMULATION,
+    )
+    page = reopened(show, name, copied, address)
+    (shown,) = page.multiselect[0].value if name == "compare" else [page.selectbox[0].value]
+    assert re.fullmatch(r"other-\d{4}-\d\d-\d\d", shown)
+    assert not page.exception
+
+
+def test_address_of_a_comparison_has_its_experiments_baseline_and_metric(finished, show):
+    page = show("compare", finished)
+    page.multiselect[0].select(NAME).run().selectbox[0].select(f"{NAME}/many").run()
+    page.text_input[0].input("messages_sent:lower").run()
+    again = reopened(show, "compare", finished, address_of(page))
+    assert again.multiselect[0].value == ["other", NAME]
+    assert again.selectbox[0].value == f"{NAME}/many"
+    assert again.text_input[0].value == "messages_sent:lower"
+    assert again.multiselect[0].set_value([]).run().info[0].value == "Choose an experiment."
+
+
+def test_address_has_the_run_and_an_unknown_one_gets_a_message(finished, ledger, show):
+    key = run_table(ledger, NAME)["run"].iloc[-1]
+    page = show("ledger", finished)
+    page.selectbox[0].select(NAME).run().selectbox[1].select(key).run()
+    assert reopened(show, "network", finished, address_of(page)).selectbox[1].value == key
+    unknown = reopened(show, "ledger", finished, address_of(page) | {"run": "gone"})
+    assert "has no run gone" in unknown.warning[0].value
+    assert not unknown.dataframe
+
+
+def test_ledger_page_shows_the_signatures_of_the_chosen_run(finished: Path, show: Show) -> None:
     page = show("ledger", finished)
     assert not page.info, "no proposal is found"
-    assert "proposal" in page.dataframe[0].value
+    assert "signature" in page.dataframe[0].value
 
 
 @pytest.mark.parametrize("name", PAGES)
@@ -207,7 +272,7 @@ def test_network_that_is_too_large_is_refused(
 
 
 def test_comparison_is_a_page_against_the_chosen_baseline(ledger: Ledger, finished: Path) -> None:
-    labels = labels_of(ledger, (NAME, "other"))
+    labels = list(labels_of(ledger, tuple(list_experiments(ledger)[::-1])).values())
     assert (len(labels), labels[1]) == (5, f"{NAME}/many")
     page = compare(ledger, (NAME, "other"), labels[1])
     assert f"compared with {labels[1]}" in page
@@ -244,6 +309,31 @@ def test_advice_is_that_of_the_last_command(copied: Path) -> None:
     file.write_text(json.dumps(noted))
     found = experiment_advice(place, NAME, "finished")
     assert [severity for severity, _, _ in found] == ["high", "critical"]
+
+
+def test_counts_of_an_older_activity_do_not_exceed_the_unfinished_runs() -> None:
+    worker = Executing(("a", "b", "c"), "here", 1.0, 0, 1, None)
+    activity = Activity(0.0, (worker,), n_waiting=10, seconds_left=None)
+    counts = {n: re.findall(r"\d+", activity.in_words(n)) for n in (20, 8, 2, 0)}
+    assert counts == {20: ["3", "10"], 8: ["3", "5"], 2: ["2", "0"], 0: ["0", "0"]}
+
+
+def test_shares_of_the_processors_add_up_to_at_most_all() -> None:
+    samples = {
+        "seconds": [0, 1, 2],
+        "process_tree_cpu_percentage": [
+            50,
+            6_400,
+            900,
+        ],  # on a larger machine, or from a worker's past
+        "cpu_utilization_percentage": [60, 100, 100],
+        "other_programs_cpu_percentage": [35, 0, 100.4],
+        "driver_rss_megabytes": 1,
+        "workers_rss_megabytes": 1,
+    }
+    rows = resource_curves(pd.DataFrame(samples)).vconcat[0].data
+    shares = rows.groupby("variable")["value"].agg(list).to_dict()
+    assert shares == {"this experiment": [25, 100, 0], "other programs": [35, 0, 100]}
 
 
 def test_operations_are_those_of_the_files(finished: Path) -> None:

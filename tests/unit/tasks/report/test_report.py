@@ -111,7 +111,7 @@ def test_figures_of_the_same_data_are_the_same_files() -> None:
 
 def test_long_curves_are_thinned_out() -> None:
     history = pd.DataFrame({"seconds": np.arange(20_000.0)})
-    columns = ("process_tree_cpu_percentage", "other_programs_cpu_percentage",
+    columns = ("cpu_utilization_percentage", "other_programs_cpu_percentage",
                "driver_rss_megabytes", "workers_rss_megabytes")  # fmt: skip
     picture = render_chart(
         "resources", resource_curves(history.assign(**dict.fromkeys(columns, 1.0)))
