@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-STAMP = 1
+STAMP = 2
 
 
 def has_current_stamp(settings: Mapping[str, Any]) -> bool:

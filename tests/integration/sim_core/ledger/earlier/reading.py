@@ -1,6 +1,8 @@
 """What a user sees of experiments. A release runs this file as a script, and tests import it.
 
 python reading.py FILE.json NAME...
+
+In place of the names, one JSON object may give the arguments of `read_results` by experiment.
 """
 
 from __future__ import annotations
@@ -8,6 +10,7 @@ from __future__ import annotations
 import json
 import re
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -52,6 +55,33 @@ def read(name: str) -> Reading:
     }
 
 
+def read_results(
+    name: str,
+    metrics: Sequence[str] = (),
+    arrays: Sequence[str] = (),
+    tables: Sequence[str] = (),
+    bands: Sequence[str] = (),
+) -> Reading:
+    """Return the numbers of an experiment, with those that are computed when it is read."""
+    results = quorumlab.load(name, metrics=list(metrics))
+    frames = {
+        "runs": results.runs,
+        "steps": results.steps,
+        "means": results.means,
+        "to_frame": results.to_frame(),
+        "thresholds": results.thresholds,
+        **{f"table {table}": results.table(table) for table in tables},
+        **{f"bands {series}": results.bands(series) for series in bands},
+    }
+    for array in arrays:
+        frame = results.arrays(array)
+        frames[f"array {array}"] = frame.assign(array=frame["array"].map(np.ndarray.tolist))
+    return {
+        part: {key: values for key, values in columns(frame).items() if not key.startswith(TIMES)}
+        for part, frame in frames.items()
+    }
+
+
 def content(file: Path) -> str | list[Any] | dict[str, list[Any]]:
     if file.suffix == ".npy":
         return np.load(file).tolist()
@@ -63,4 +93,8 @@ def columns(table: pd.DataFrame) -> dict[str, list[Any]]:
 
 
 if __name__ == "__main__":
-    Path(sys.argv[1]).write_text(json.dumps({name: read(name) for name in sys.argv[2:]}))
+    if sys.argv[2].startswith("{"):
+        found = {name: read_results(name, **of) for name, of in json.loads(sys.argv[2]).items()}
+    else:
+        found = {name: read(name) for name in sys.argv[2:]}
+    Path(sys.argv[1]).write_text(json.dumps(found))

@@ -13,6 +13,10 @@ made of some. There, `expected.json` has readings (see `reading.py`) by moment a
     last       after all commands, as the workspace is packed
     resumed    after the release has resumed an interrupted experiment
 
+`COMMIT-results-sqlite.tar.xz` has the experiments of `results_project.py`, and `COMMIT-results.zip` is the
+archive of the finished ones. There, `expected.json` has `stored`, `resumed` and the `delivered` files.
+Releases have them from 0.9.0 on. With `results` as a third argument, nothing else is written.
+
 `COMMIT-prefect.tar.xz` has only Prefect's database, with the deployments of `up` and one flow run.
 Releases have it from 0.6.0 on.
 """
@@ -33,6 +37,7 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.integration.sim_core.ledger.earlier import results_project
 from tests.integration.sim_core.ledger.earlier.used_project import (
     ARCHIVED,
     FILES,
@@ -45,7 +50,7 @@ from tests.support.services.postgres import find_programs, postgres_server
 
 ARCHIVES = Path(__file__).with_name("workspaces")
 NEWEST = "bb7aff69"
-"""0.9.0. It ran with the locked libraries, so its runs are reused and go on, until those are upgraded."""
+"""0.9.0. It ran with the locked libraries, so its experiments go on, until those are upgraded."""
 ORIGIN = Path("/tmp/quorumlab-release")
 """Where they are written. The workspaces remember it, so tests open them as moved ones."""
 LINK = Path("/tmp/quorumlab-checkout")
@@ -76,6 +81,7 @@ SPECIAL = {
 """Experiments on SQLite beyond the two of the built-in model. Later releases have a used workspace."""
 WITHOUT_PREFECT = (*SPECIAL, "cb6c1a75", "e0139dfc", "0f18191e")
 """0.5.0 has the Prefect of 0.6.0, and `up` of earlier releases makes requests to other hosts."""
+WITHOUT_RESULTS = (*WITHOUT_PREFECT, "89b2842d", "953cc4a6", "c42d908e", "bb7aff69")
 SHOP = """import random
 
 
@@ -207,6 +213,22 @@ def write_used(release: Release, url: str | None = None) -> None:
             shutil.copyfile(ORIGIN / "study.zip", ARCHIVES / f"{release.commit}-study.zip")
 
 
+def write_results(release: Release) -> None:
+    ORIGIN.mkdir()
+    write_project(results_project.MODELS)
+    for command in results_project.COMMANDS:
+        release.call(*command.arguments, code=command.code)
+    with packed(f"{release.commit}-results", None) as expected:
+        delivered = (file for pattern in results_project.DELIVERED for file in ORIGIN.glob(pattern))
+        expected["delivered"] = {str(f.relative_to(ORIGIN)): f.read_text() for f in delivered}
+        expected["stored"] = release.read(json.dumps(results_project.QUERIES))
+        finished = [command.name for command in results_project.COMMANDS if command.code == 0]
+        release.call("archive", *finished, "study.zip")
+        shutil.copyfile(ORIGIN / "study.zip", ARCHIVES / f"{release.commit}-results.zip")
+        release.call("resume", *results_project.RESUMED)
+        expected["resumed"] = release.read(json.dumps(results_project.RESUMED))
+
+
 def write_prefect(release: Release) -> None:
     """Pack the database that the release's Prefect server leaves after one experiment."""
     ORIGIN.mkdir()
@@ -276,10 +298,10 @@ def pack(folder: Path, target: Path) -> None:
             archive.add(path, path.relative_to(folder))
 
 
-def main(commit: str, checkout: str) -> None:
+def main(commit: str, checkout: str, only: str = "all") -> None:
     LINK.symlink_to(Path(checkout).absolute())
     try:
-        write_all(Release(commit, LINK))
+        {"all": write_all, "results": write_results}[only](Release(commit, LINK))
     finally:
         LINK.unlink()
 
@@ -293,6 +315,8 @@ def write_all(release: Release) -> None:
             write_used(release, server.create().replace("+psycopg", ""))
     if release.commit not in WITHOUT_PREFECT:
         write_prefect(release)
+    if release.commit not in WITHOUT_RESULTS:
+        write_results(release)
 
 
 if __name__ == "__main__":
