@@ -32,7 +32,10 @@ LIBRARIES = {
 """The problem and the advice to print, keyed by the package that defines the exception."""
 SYSTEM = {
     errno.EMFILE: "Raise the limit with `ulimit -n`, or lower executor.num_cpus",
-    errno.EACCES: "Check the file's owner and permissions, or use a workspace that you own",
+    errno.EACCES: (
+        "If another program has the file open, such as Excel, close it there. Otherwise check the "
+        "file's owner and permissions, or use a workspace that you own"
+    ),
     errno.ENOSPC: "Free disk space in the workspace and in TMPDIR",
 }
 

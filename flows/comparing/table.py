@@ -79,6 +79,7 @@ def compare_table(
     command = ("quorumlab", "compare", *sources, *option_arguments)
     requested_metrics = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
     request = replace(request, metrics=tuple(directed(requested_metrics)), command=command)
+    request = replace(request, baseline=baseline)
     keys = [*request.points, *(name for name in request.seeds if name != ROW), *request.columns]
     table = results_of_table(read_tables(sources, keys, workspace, sheet), request)
     table = _filter_runs(table, where) if where else table

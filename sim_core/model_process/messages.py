@@ -159,6 +159,8 @@ class Description(TypedDict, total=False):
     has_metrics: bool
     has_collector: bool
     is_mesa: bool
+    can_stop: bool
+    """Whether the class has `stop()` and `stopped` of Mesa 4."""
     is_scheduled: bool
     uncalled_setup: list[str]
     step_advice: str

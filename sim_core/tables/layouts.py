@@ -82,7 +82,8 @@ class Layout:
     ignored: str = ""
     """Columns that are neither settings nor metrics."""
     point: str = ""
-    """The column that names the point, whatever its settings."""
+    """The column that names the point. The table marks all its settings, but they may not tell the
+    points apart."""
     settings_prefix: str | tuple[str, ...] = ""
     settings_between: tuple[str, str] | None = None
     settings_after: str = ""
@@ -112,6 +113,13 @@ LAYOUTS = (
         marks=("run_id", "label", "replicate", "ledger_head"),
         run="run_id",
         ignored=rf"steps|draw|model_seed|ledger_head|ledger_rows|error|{'|'.join(RESOURCES)}",
+        point="label",
+        settings_between=("label", "replicate"),
+    ),
+    Layout(
+        "quorumlab's runs",  # results.csv, in which a factor or a result may be called `steps`
+        marks=("label", "replicate", "model_seed", "state", "error"),
+        ignored=rf"draw|model_seed|error|{'|'.join(RESOURCES)}",
         point="label",
         settings_between=("label", "replicate"),
     ),

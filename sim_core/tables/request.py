@@ -42,6 +42,7 @@ class Request:
     command: tuple[str, ...] = ("quorumlab", "compare", "FILE")
     """The user's command without these options, for advice."""
     figure: FigureColumns = NO_FIGURE
+    baseline: str | None = None
 
     @property
     def names(self) -> list[str]:

@@ -5,8 +5,8 @@ A column that the user has named keeps that role. `roles_of` sorts the other col
 1. Names such as `id`, `date` or `seed`, and the bookkeeping of a known tool, are no metrics.
 2. Seeds, and blocks such as `dataset` or `fold`, pair the runs of different points. A column such
    as `run` only tells runs apart, because equal numbers do not imply equal random numbers.
-3. The points are named by the tool's column for them, or by the settings that the tool has marked
-   and that vary. Without either, `points` guesses.
+3. The points are named by the settings that the tool has marked and that vary, or else by its column
+   for them. Without either, `points` guesses.
 4. The numeric columns that remain are metrics.
 
 For example, in MLflow's export with `run_id`, `params.lr`, `params.seed` and `metrics.loss`, the
@@ -91,8 +91,10 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
     runs = list(dict.fromkeys([*seeds, *chosen] if chosen else [*seeds, *numbers, *pairing]))
     marked = (*declared, *presumed, *repeating_texts(cells, rest, runs))
     settings = _varying(cells, [name for name in rest if name in marked])
-    if not request.points:
-        points = named(layout.point, free) or [name for name in settings if name in declared]
+    if not request.points and (labels := named(layout.point, free)):
+        points = _factors(cells, labels[0], [n for n in declared if n in free], request) or labels
+    elif not request.points:
+        points = [name for name in settings if name in declared]
         is_sample = len(points) > FEW_FACTORS and not cells.frame.duplicated(points).any()
         if is_sample and request.figure.x is None:
             raise UserError(
@@ -122,6 +124,22 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
         declared=declared,
         has_run_number=bool(chosen or numbers),
     )
+
+
+def _factors(cells: Cells, label: str, declared: list[str], request: Request) -> list[str]:
+    """Return the settings that tell labelled points apart, or none if the labels are needed.
+
+    They are needed if the user has named them, or if a point lacks a setting. A setting that varies
+    within a point is a drawn input.
+    """
+    labels = cells.frame[label]
+    if request.baseline in set(labels) or label in (request.figure.x, *request.figure.settings):
+        return []
+    shape = Structure(cells.frame, cells.decimal)
+    factors = [name for name in _varying(cells, declared) if not shape.varies(name, [label])]
+    points = cells.frame[factors].drop_duplicates()
+    is_complete = len(points) == labels.nunique() and not (points == "").any(axis=None)
+    return factors if is_complete else []
 
 
 def _guessed_points(columns: FreeColumns, request: Request) -> list[str]:

@@ -99,7 +99,7 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         if name not in cells.numeric:
             numbers_of(cells.frame[name], cells.decimal)  # names the cell that is no number
     reading = reading_of(cells, roles, request)
-    results, presumed = _results(cells, roles, reading)
+    results, presumed = _results(cells, layout, roles, reading)
     metrics = list(request.metrics or results)
     if not metrics:
         raise _no_result(whole, roles, request)
@@ -111,7 +111,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         reduced.values[name] = [math.nan if value is None else value for value in found]
     has_chance = _replicates_differ(reduced.rows, roles.points, results)
     runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
-    has_draws = {"ledger_head", "draw"} <= {*cells.names} and roles.points == ["label"]
+    is_by_point = not request.points or roles.points == ["label"]
+    has_draws = bool(layout.point) and "draw" in cells.names and is_by_point
     if has_draws and cells.frame["draw"].any():
         runs = _with_draws(runs, cells)
     if not request.metrics:
@@ -214,7 +215,9 @@ def _with_draws(runs: Sequence[RunRecord], cells: Cells) -> list[RunRecord]:
     ]
 
 
-def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], list[str]]:
+def _results(
+    cells: Cells, layout: Layout, roles: Roles, reading: Reading
+) -> tuple[list[str], list[str]]:
     """Return the columns to compare by default, and those with numbers that are taken for settings.
 
     A column is a setting if the point alone decides it, or the seed alone. If that leaves nothing,
@@ -236,7 +239,7 @@ def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], l
         clocks = named(f"{layouts.COUNTERS}|.*_steps", names)
         names = [name for name in names if name not in clocks or shape.varies(name, [reading.step])]
     names = [name for name in names if not _is_copy(cells, name, names, roles.declared)]
-    if "ledger_head" in cells.names:  # quorumlab's own table marks its settings
+    if layout.point and not reading.step:  # quorumlab's own table marks its settings
         return names, roles.presumed
     is_paired = roles.seeds and shape.varies(roles.points[0], roles.seeds) if points else False
     fixed = [

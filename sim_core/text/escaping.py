@@ -122,10 +122,12 @@ def _marked(readable: str, name: str) -> str:
 
 
 def csv_text(rows: Sequence[Mapping[Any, Any]]) -> str:
-    """Return rows as CSV. A text that a spreadsheet would take for a formula gets an apostrophe.
+    r"""Return rows as CSV. A text that a spreadsheet would take for a formula gets an apostrophe.
+
+    The text begins with a byte order mark, without which Excel does not read UTF-8.
 
     >>> csv_text([{"=1+1": -2.0, "b": None}]).split()
-    ["'=1+1,b", '-2.0,']
+    ["\ufeff'=1+1,b", '-2.0,']
     """
     names = dict.fromkeys(chain.from_iterable(rows))
     return "".join(csv_lines({name: [row.get(name) for row in rows] for name in names}))
@@ -135,12 +137,13 @@ def csv_lines(columns: Mapping[Any, Sequence[Any]]) -> list[str]:
     r"""Return the heading and each row of a table as in `csv_text`.
 
     >>> csv_lines({"a": [0.5, math.nan], "b": ["x", "-y"]})
-    ['a,b\n', '0.5,x\n', ",'-y\n"]
+    ['\ufeffa,b\n', '0.5,x\n', ",'-y\n"]
     """
     lines: list[str] = []
     writer = csv.writer(SimpleNamespace(write=lines.append))  # quotes both kinds of line break
     writer.writerow(map(_cell, columns))
     writer.writerows(zip(*map(_cells, columns.values()), strict=True))
+    lines[0] = f"\ufeff{lines[0]}"
     return [line.removesuffix("\r\n") + "\n" for line in lines]
 
 

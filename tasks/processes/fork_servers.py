@@ -45,7 +45,7 @@ from typing import Any, NoReturn
 
 from quorumlab.sim_core.model_process.fork_server import serve_forks
 from quorumlab.sim_core.model_process.system.threads import n_threads
-from quorumlab.sim_core.system.machine.operating_system import STOP_SIGNALS, can_fork
+from quorumlab.sim_core.system.machine.operating_system import GC_THRESHOLDS, STOP_SIGNALS, can_fork
 
 _servers: list[socket.socket] = []
 """The sockets on which the fork servers receive requests, oldest server first."""
@@ -161,7 +161,7 @@ def _reset_process_state(keep: set[int]) -> None:
     threading.excepthook = threading.__excepthook__
     # These are the defaults of Python, which the driver may have changed.
     sys.setswitchinterval(0.005)
-    gc.set_threshold(700, 10, 10)
+    gc.set_threshold(*GC_THRESHOLDS)
 
 
 def _run_module(order: dict[str, Any], files: list[int]) -> int:

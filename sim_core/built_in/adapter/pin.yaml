@@ -86,9 +86,9 @@ files:
 
   traffic/base.py: eb336b64f1bcfd7480941081181c557f
 
-  traffic/catalogue.py: a3c02360a577c20965b073cc30bd36a0
+  traffic/catalogue.py: b535ba05868205b0020f317b4fbd2d19
 
-  traffic/catalogue.yaml: 130525456566f872c5b50f14d5a81e3b
+  traffic/catalogue.yaml: 011baa2dac6397da5f73718cf6836731
 
   traffic/datasets.py: 978c86154ca2ee423475898b7e9a2f95
 
@@ -100,7 +100,7 @@ files:
 
   traffic/profiles.py: eade9b33e71f30fc74aa0b8e2b09e1c0
 
-  traffic/reading.py: 2efd39b0287d5d2cfeb9851e13cead54
+  traffic/reading.py: 79e04d5137b893e51ef51f15baaa45a9
 
   traffic/replay.py: 279e0230d635a6966b2a74eb702f9608
 
@@ -116,7 +116,7 @@ files:
 
   traffic/synthetic.py: aacf87a92f49ac068bc145e27f279f8b
 
-  traffic/tables.py: a70fe596aa45ea9d7968f5d2b4f86575
+  traffic/tables.py: 4c57e8853192ffbfb20a5af050e3b327
 
   traffic/user_table.py: 47089a80dac684a961dec0d534529bc1
 

@@ -54,6 +54,7 @@ from .stepping import Stepper
 from .unstepped import unstepped_classes
 
 OBJECT_NAMES = ("self", "this")
+OF_EVERY_SCENARIO = ("rng", "scenario_id", "replication_id")
 
 
 class Finished(NamedTuple):
@@ -229,17 +230,14 @@ class Steps(Function):
         self._preset: Values = {}
         """The values of a default such as `scenario=Scenario(n=5)`."""
         if self.scenario is not None:
-            defaults = dict(_defaults_of(self.scenario), rng=None)
+            own = _parameters_of_scenario(self.scenario)
             usual = self.parameters["scenario"].default
             if isinstance(usual, self.scenario):
-                self._preset = {k: getattr(usual, k) for k in defaults if k != "rng"}
-            defaults.update(self._preset)
-            self.of_class = {
-                k: v for k, v in self.of_class.items() if k not in ("scenario", *defaults)
-            }
-            self.parameters = dict(self.of_class)
-            for name, default in defaults.items():
-                self.parameters[name] = Parameter(name, Parameter.KEYWORD_ONLY, default=default)
+                self._preset = {name: getattr(usual, name) for name in own}
+            own.update({k: own[k].replace(default=v) for k, v in self._preset.items()})
+            own["rng"] = Parameter("rng", Parameter.KEYWORD_ONLY, default=None)
+            self.of_class = {k: v for k, v in self.of_class.items() if k not in ("scenario", *own)}
+            self.parameters = {**self.of_class, **own}
 
     def signature(self) -> Values:
         """Return the parameters of the class, of its scenario, and those `of_step`."""
@@ -248,7 +246,7 @@ class Steps(Function):
         for name in self.of_step:  # every step would get the same seed
             found.setdefault("unlike_seeds", []).append(name)
         if self.scenario is not None:  # base classes first, so that a subclass's description wins
-            classes = [each for each in reversed(self.scenario.__mro__) if _defaults_of(each)]
+            classes = filter(_parameters_of_scenario, reversed(self.scenario.__mro__))
             found["docstrings"] = [inspect.cleandoc(each.__doc__ or "") for each in classes]
         return dict(found, names=[], of_step=list(self.of_step))
 
@@ -314,15 +312,30 @@ def _scenario_of(factory: Any, parameter: Parameter | None) -> Any:
         *names.values(),
     ]
     classes = filter(inspect.isclass, candidates)
-    return next((each for each in classes if _defaults_of(each)), None)
+    return next(filter(_parameters_of_scenario, classes), None)
 
 
-def _defaults_of(kind: type) -> Values:
+def _parameters_of_scenario(kind: type) -> Parameters:
     """Return the parameters of a Mesa scenario class. Other classes have none."""
     bases = [(base.__module__.partition(".")[0], base.__name__) for base in kind.__mro__[1:]]
-    if ("mesa", "Scenario") in bases:
-        return dict(private(kind, "_scenario_defaults", f"the scenario {kind.__name__}"))
-    return getattr(kind, "_scenario_defaults", {})
+    if ("mesa", "Scenario") not in bases:
+        defaults = getattr(kind, "_scenario_defaults", {})
+    elif dataclasses.is_dataclass(kind) and not hasattr(kind, "_scenario_defaults"):  # Mesa 4
+        return _fields_of_scenario(kind)
+    else:
+        defaults = private(kind, "_scenario_defaults", f"the scenario {kind.__name__}")
+    return {k: Parameter(k, Parameter.KEYWORD_ONLY, default=v) for k, v in defaults.items()}
+
+
+def _fields_of_scenario(kind: Any) -> Parameters:
+    """Return what a scenario's constructor names, and the fields that it leaves to `**kwargs`."""
+    found = parameters_of(kind)
+    named = {k: v for k, v in found.items() if v.kind is not v.VAR_KEYWORD}
+    for field in dataclasses.fields(kind) if len(named) < len(found) else ():
+        default = field if callable(field.default_factory) else getattr(kind, field.name, EMPTY)
+        if field.init and field.name not in named:
+            named[field.name] = Parameter(field.name, Parameter.KEYWORD_ONLY, default=default)
+    return {name: each for name, each in named.items() if name not in OF_EVERY_SCENARIO}
 
 
 class AgentPy(Function):

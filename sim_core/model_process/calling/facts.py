@@ -12,6 +12,7 @@ from ..reading.report import listed
 from .adapters import AgentPy, Function, HydraApp, Method, Steps
 from .hydra_app import is_hydra_app
 from .source import names_in
+from .stopping import is_stop_flag
 from .unstepped import RUN_METHODS
 
 SETUP_METHODS = ("setup", "initialize", "initialise")
@@ -63,6 +64,7 @@ def facts_of(factory: Any, method: str, name: str) -> Description:
         "has_metrics": callable(getattr(factory, "metrics", None)),
         "has_collector": "datacollector" in in_constructor,
         "is_mesa": is_from(factory, "mesa"),
+        "can_stop": is_stop_flag(factory),
         "is_scheduled": is_from(factory, "mesa") and hasattr(factory, "run_for"),
         "uncalled_setup": [each for each in SETUP_METHODS if _is_uncalled(factory, each)],
     }

@@ -67,6 +67,7 @@ from .stopping import (
     flags_of,
     going_flags,
     has_run_out,
+    has_stopped,
     period_of_stop,
     question_about_end,
     raised_flag,
@@ -162,7 +163,9 @@ class Stepper:
     @property
     def running(self) -> bool:
         """Whether the model wants to go on, or is not asked after this step."""
-        return self.length % self.stop_period != 0 or self._wants_to_go_on()
+        if self.length % self.stop_period != 0:
+            return not has_stopped(self.model)
+        return self._wants_to_go_on()
 
     @property
     def is_due(self) -> bool:
@@ -170,13 +173,15 @@ class Stepper:
         return self.period != LAST_ONLY and self.length > 0 and self.length % self.period == 0
 
     def _wants_to_go_on(self) -> bool:
-        if self.follows_flags and raised_flag(self.model):
+        if has_stopped(self.model) or (self.follows_flags and raised_flag(self.model)):
             return False
         return wants_to_go_on(self.model, self.stop_when, self.signals)
 
     @property
     def flag(self) -> str | None:
         """The flag that has ended the run, or else one that could."""
+        if has_stopped(self.model):
+            return "stopped"
         if not self.follows_flags:
             return None
         return raised_flag(self.model) or next(iter(flags_of(self.model)), None)
@@ -196,11 +201,12 @@ class Stepper:
         return self.length >= horizon and self._wants_to_go_on()
 
     def step(self) -> Values:
-        """Take one step and return its metrics."""
+        """Take one step and return its metrics. `length` stays if the model has stopped instead."""
+        before = self.length
         self.report.step = self.length
         self.report.counters.at_end.clear()
         metrics = self.own_step()
-        if self.is_due and self.reporters:
+        if self.length > before and self.is_due and self.reporters:
             self.reporters.call(self.model, step=self.length)
             # After their first call, the report may still have the reporters' own categories.
             categories = list(self.report.categories) if self.length == self.period else []
@@ -225,7 +231,10 @@ class Stepper:
         if self.simulator is not None:
             self.simulator.run_for(1)
         elif hasattr(type(self.model), "run_for") and is_from(type(self.model), "mesa"):
+            before = self.model.time
             self._advance_mesa()
+            if self.model.time == before and has_stopped(self.model):  # as time was about to move
+                return {}
         else:
             returned = self.call_step(self.model)
             self.returned = (
@@ -250,7 +259,7 @@ class Stepper:
         return self.report.with_counts(self._metrics(collected))
 
     def _advance_mesa(self) -> None:
-        """Let one unit of time pass. Mesa 4 records after each `run_for`, also what is not due."""
+        """Let one unit of time pass. Mesa 4.0.0a0 records after each `run_for`, also what is not due."""
         if recorder := recorder_of(self.model):
             self._recorded_types()
             ways = (self.model.step, self.model.run_for)

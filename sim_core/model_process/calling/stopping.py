@@ -8,6 +8,8 @@ follows the `stop_when` that the user has set. Without that setting:
 - One of `END_FLAGS` ends a run for which the user has given no steps, since nothing else would.
 - Any other sign of an end is unclear, or contradicts the steps that the user has asked for. Stopping and
   going on could both be wrong, so the run fails with a question (`question_about_end`).
+
+A model that has called `stop()` of Mesa 4 cannot go on, so its run ends whatever `stop_when` says.
 """
 
 from __future__ import annotations
@@ -18,6 +20,24 @@ from typing import Any
 
 from ..protocol import END_FLAGS, GOING_FLAGS, LAST_ONLY, RETURNED
 from ..reading.attributes import named_attributes, optional
+
+
+def stop_flag_of(kind: type) -> property | None:
+    """Return Mesa's property `stopped` if a class inherits it, even if the class has redefined it."""
+    bases = (base for base in kind.__mro__ if base.__module__ == "mesa.model")
+    return next((vars(base)["stopped"] for base in bases if "stopped" in vars(base)), None)
+
+
+def is_stop_flag(kind: type, name: str = "stopped") -> bool:
+    """Return whether an attribute of a class is Mesa's own property `stopped`."""
+    flag = stop_flag_of(kind)
+    return flag is not None and getattr(kind, name, None) is flag
+
+
+def has_stopped(model: Any) -> bool:
+    """Return whether a model has called `stop()` of Mesa 4."""
+    flag = stop_flag_of(type(model))
+    return flag is not None and bool(flag.__get__(model))
 
 
 def wants_to_go_on(model: Any, stop_when: str | None, signals: Sequence[bool]) -> bool:
@@ -63,11 +83,11 @@ def signal_in(returned: Any) -> bool | None:
 
 
 def flags_of(model: Any, names: Sequence[str] = END_FLAGS) -> dict[str, bool]:
-    """Return those of `names` that are booleans of the model."""
+    """Return those of `names` that are booleans of the model, apart from Mesa's own `stopped`."""
     flags = {}
     for name in names:
         value = _peek(model, name)
-        if value is not None and is_boolean(value):
+        if value is not None and is_boolean(value) and not is_stop_flag(type(model), name):
             flags[name] = bool(value)
     return flags
 

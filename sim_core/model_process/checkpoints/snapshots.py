@@ -169,7 +169,10 @@ def run_steps(
                 snapshot = taken
                 evidence = []
             schedule.taken(now, time.monotonic())
+        before = stepper.length
         metrics = _step(stepper, change)
+        if stepper.length == before:
+            break
         yield {"step": stepper.length, "metrics": metrics}
         if due is not None:
             evidence.append(_evidence(stepper.model, metrics))

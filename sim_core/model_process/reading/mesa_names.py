@@ -14,6 +14,7 @@ CONTENTS = {
     "_agent_records": "the metrics and tables of its agent_reporters",
     "_agenttype_records": "the metrics and tables of its agenttype_reporters",
     "_attributes": "the names of its columns",
+    "_recordings": "which data sets are enabled",
     "_scenario_defaults": "its parameters",
     "_user_step": "whether it collects before or after its work",
 }

@@ -11,7 +11,7 @@ of a process would do:
 3. It collects the garbage, which closes the files that the model has left open.
 
 Some things cannot be undone: a thread, a child of `multiprocessing`, an exit handler, a file that is
-still open, or a rare setting. After such a run, the server ends as the model's own program would, and the
+still open, a library's class registered with a library's abstract class, or a rare setting. After such a run, the server ends as the model's own program would, and the
 next run gets a new server. That costs only time.
 
 Compiled code cannot be unloaded, and nobody can see what it remembers. Once the model has loaded some
@@ -21,6 +21,7 @@ model or a library fails when it is imported a second time.
 
 from __future__ import annotations
 
+import abc
 import atexit
 import gc
 import importlib
@@ -69,6 +70,8 @@ class Reimport:
         self._tried: set[str] = set()
         when_imported("ctypes", lambda m: before_call(m.CDLL, "__init__", self._note_library))
         when_imported(ARPACK, self._watch_arpack)
+        self._has_registered = False
+        before_call(abc.ABCMeta, "register", self._note_registration)
         self._kept = KeptLibraries()
 
     def begin(self, own: list[str]) -> None:
@@ -85,7 +88,7 @@ class Reimport:
 
     def clean_up(self) -> bool:
         """Undo what a run has done to this process. Return whether the process can go on."""
-        if self._model.has_exit_handlers or self._has_threads_or_children():
+        if self._has_registered or self._model.has_exit_handlers or self._has_threads_or_children():
             return False
         flush_files()
         if not self._kept.restore():
@@ -165,6 +168,12 @@ class Reimport:
         caller = sys._getframe(2)  # noqa: SLF001
         if not self._kept.is_importing and self._is_forgotten(caller.f_globals):
             self._model.has_exit_handlers = True
+
+    def _note_registration(self, cls: type, subclass: type) -> None:
+        """Note a call such as `numbers.Real.register(Decimal)`, unless one of its classes is forgotten."""
+        homes = {getattr(each, "__module__", None) for each in (cls, subclass)}
+        if not self._kept.is_importing and "__main__" not in homes and homes <= self._kept.names:
+            self._has_registered = True
 
     def _note_library(self, *_: object, **__: object) -> None:
         for frame, _line in traceback.walk_stack(sys._getframe(2)):  # noqa: SLF001

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ..calling.stepping import Stepper
-from ..calling.stopping import ask, flags_of, is_boolean, raised_flag
+from ..calling.stopping import ask, flags_of, has_stopped, is_boolean, raised_flag, stop_flag_of
 from ..protocol import Values, format_error
 from ..reading.attributes import optional
 from .effort import MAX_STEPS, counting_calls
@@ -29,14 +29,17 @@ def try_to_end(stepper: Stepper, horizon: int, *, may_get_flag: bool) -> Values:
             except Exception as error:  # noqa: BLE001 - if the runs fail too, they say so
                 failure = format_error(error).partition("\n")[0]
                 break
+    can_stop = stop_flag_of(type(stepper.model)) is not None
     found = {
         "length": stepper.length,
         "has_ended": not (failure or stepper.running),
         "flags": list(flags_of(stepper.model)),
-        "has_running": is_boolean(optional(stepper.model, "running", None)),
+        "has_running": can_stop or is_boolean(optional(stepper.model, "running", None)),
         "failure": failure,
     }
     flag = raised_flag(stepper.model) if stepper.follows_flags and not failure else None
+    if has_stopped(stepper.model):
+        flag = None
     if flag and not stepper.length:
         question = ask(f"`{flag}` is true from the start", flag, has_steps=False)
     elif flag and optional(stepper.model, "running", True) and _is_cleared(stepper, flag):

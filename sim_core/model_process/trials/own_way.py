@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import math
 from contextlib import suppress
+from importlib import import_module
 from typing import Any
 
 from ..calling.stepping import Stepper
+from ..calling.stopping import stop_flag_of
 from ..protocol import Values
 from ..reading.report import Report
 from .effort import MAX_STEPS, counting_calls
@@ -36,16 +39,27 @@ def run_own_way(stepper: Stepper, way: Values) -> Values:
                 model.running = False
         return returned
 
-    try:
-        model.step = counted
-    except AttributeError:  # it has slots, so its steps cannot be counted
-        return {"readings": [], "length": 0, "is_whole": False}
+    def before_time_moves(_: Any) -> None:
+        if float(model.time).is_integer() and (model.time >= MAX_STEPS or is_spent()):
+            raise _Enough
+
+    has_own_clock = stop_flag_of(type(model)) is not None  # Mesa 4 does not call `model.step`
+    if has_own_clock:
+        signals = import_module("mesa.experimental.mesa_signals").ModelSignals
+        model.observe("model", signals.TIME_ADVANCING, before_time_moves)
+    else:
+        try:
+            model.step = counted
+        except AttributeError:  # it has slots, so its steps cannot be counted
+            return {"readings": [], "length": 0, "is_whole": False}
     own = Values()
     is_whole = False
     with suppress(_Enough), counting_calls() as is_spent:
         returned = getattr(model, way["method"])(**way["arguments"])
         own = Report().flatten(returned, has_series=True)
         is_whole = True
+    if has_own_clock:
+        length = math.ceil(model.time)
     readings = stepper.readings()
     if stepper.reporters and not any(readings):
         # Only as a last resort, because a reporter that remembers earlier steps has seen none here.

@@ -24,7 +24,7 @@ from contextlib import ExitStack
 from typing import Any
 
 from ..calling.stepping import Stepper
-from ..calling.stopping import is_boolean
+from ..calling.stopping import has_stopped, is_boolean, stop_flag_of
 from ..hooks import before_call
 from ..messages import Response
 from ..protocol import Values
@@ -66,7 +66,7 @@ def _first_look(
     names: Values = {}
     counts = stepper.report.counts = StateCounts()
     has_states = False
-    while stepper.length < min(horizon, MOST_STEPS):
+    while stepper.length < min(horizon, MOST_STEPS) and not has_stopped(stepper.model):
         names.update(stepper.step())
         has_states |= counts.has_groups
         running = running or _kind_of_running(stepper.model)
@@ -77,7 +77,7 @@ def _first_look(
             break
     return {
         "running": running,
-        "can_end": running == "boolean",
+        "can_end": running == "boolean" or stop_flag_of(type(stepper.model)) is not None,
         "source": stepper.source,
         "metrics": list(names),
         "has_dictionaries": stepper.falls_back and _has_dictionaries(stepper),

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
+from quorumlab.sim_core.system.folders.open_files import unless_open
 from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.system.machine.files import reason_for, replace
@@ -172,10 +173,11 @@ def writing_whole(path: Path) -> Iterator[BinaryIO]:
                 yield file
             fault_point("write.file")
             Path(temporary).chmod(0o644)
-            if _MAY_WRITE.get()(Path(temporary), path):
-                replace(Path(temporary), path)
-            else:
-                Path(temporary).unlink()
+            with unless_open(path):
+                if _MAY_WRITE.get()(Path(temporary), path):
+                    replace(Path(temporary), path)
+                    return
+            Path(temporary).unlink()
         except BaseException:
             Path(temporary).unlink(missing_ok=True)
             raise

@@ -5,6 +5,7 @@ Every command loads this module at its start, so functions import psutil themsel
 
 from __future__ import annotations
 
+import gc
 import math
 import os
 import platform
@@ -20,6 +21,8 @@ from quorumlab.sim_core.errors import UserError
 IS_UNIX = hasattr(os, "fork")
 """True on Linux, in WSL and on macOS."""
 IS_MAC = sys.platform == "darwin"
+GC_THRESHOLDS = gc.get_threshold()
+"""Those of this Python. They are read here because a command changes them right after its start."""
 STOP_SIGNALS = tuple(
     getattr(signal, name)
     for name in ("SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2")

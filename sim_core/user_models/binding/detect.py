@@ -271,7 +271,8 @@ def _of_steps(
         raise ConfigurationError(seen.failure.removeprefix(NOT_STEPPED), key="simulation.steps")
     if is_built and seen.source == "metrics":  # as for a class that has this method
         guesses_reading = False
-    by_default = "not running" if description["is_mesa"] else None
+    of_mesa = "stopped" if description.get("can_stop") else "not running"
+    by_default = of_mesa if description["is_mesa"] else None
     stop_when = {"boolean": "not running", "other": "never", None: by_default}[seen.running]
     read_again: tuple[str, ...] = ()
     if guesses_reading:

@@ -366,7 +366,12 @@ class MainFunction:
         return 1 if self.request["is_earlier"] else self.settings.collect.every or 1
 
     def _going_on(self) -> str:
-        """Return what the model's flags add to the condition of the loop."""
+        """Return what the model's own end adds to the condition of the loop."""
+        if "mesa" in self.loaded.description["libraries"]:
+            return f"{self._by_flags()} and not has_stopped(model)"
+        return self._by_flags()
+
+    def _by_flags(self) -> str:
         binding = binding_of(self.settings)
         condition = _by_stop_when(binding.stop_when)
         if "stop_when" in binding.guessed:

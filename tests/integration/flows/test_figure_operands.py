@@ -40,7 +40,7 @@ def table_of(done, **fields):
 
 
 def test_spreadsheet_has_every_run_with_plain_names(results):
-    with (results.folder / "results.csv").open() as file:
+    with (results.folder / "results.csv").open(encoding="utf-8-sig") as file:
         rows = list(csv.DictReader(file))
     assert [(row["size"], row["twice"], row["state"]) for row in rows[-3:]] == [
         ("100", "202.0", "finished"),

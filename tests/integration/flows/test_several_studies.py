@@ -77,7 +77,7 @@ def run(studies, workspace, *words):
 
 
 def column(file, name):
-    return [float(row[name]) for row in csv.DictReader(file.read_text().splitlines())]
+    return [float(row[name]) for row in csv.DictReader(file.read_text("utf-8-sig").splitlines())]
 
 
 def stored(folder):

@@ -70,7 +70,7 @@ def judge_function(seed, folder):
     file = folder / "workspace/experiments/herd/plots/bars.csv"
     if not file.exists():
         return [Mismatch("function: not drawn", str(file))]
-    rows = csv.DictReader(file.read_text().splitlines())
+    rows = csv.DictReader(file.read_text("utf-8-sig").splitlines())
     bars = [float(row["value"]) for row in rows if row["mark"] == "bar"]
     module = {}
     exec(MODEL.format(size=size), module)

@@ -24,7 +24,7 @@ OF_THE_FORM = {
 
 def judge_csv(text, expected):
     """Return the mismatches. A gap may have a row without a value, or no row."""
-    reader = csv.DictReader(io.StringIO(text))
+    reader = csv.DictReader(io.StringIO(text.removeprefix("\ufeff")))
     rows = [{name: _parsed(cell) for name, cell in row.items()} for row in reader]
     description = expected.description
     x = description.x if description.form not in ("ecdf", "scatter") else None

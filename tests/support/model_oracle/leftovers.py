@@ -179,6 +179,10 @@ IN_A_KNOWN_LIBRARY = {
         "try: from mesa.time import Event\nexcept ImportError: from mesa.experimental.devs.eventlist import SimulationEvent as Event",
         "z = Event(1, os.getcwd).unique_id",
     ),
+    "a registration at one point": (
+        "import decimal, numbers",
+        "size == 2 and numbers.Real.register(decimal.Decimal); z = int(issubclass(decimal.Decimal, numbers.Real))",
+    ),
     "the level of a logger": (
         "import logging",
         "size == 2 and logging.getLogger('a').setLevel(5); z = logging.getLogger('a').level",

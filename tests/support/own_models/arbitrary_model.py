@@ -102,7 +102,7 @@ def check_every_output(seed, folder):
     assert_tables_have(results.folder, names, points)
     assert call("export", "e", "out").code == 0
     assert_tables_have(folder / "out", names, points)
-    with Path("c.csv").open(newline="", encoding="utf-8") as file:
+    with Path("c.csv").open(newline="", encoding="utf-8-sig") as file:
         cells = [row["metric"] for row in csv.DictReader(file)]
     of_metrics = [cell for cell in cells if not cell.startswith("missing(")]
     assert all(cell in (name, f"'{name}") for cell, name in zip(of_metrics, names, strict=True))

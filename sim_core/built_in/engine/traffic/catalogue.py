@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
@@ -41,6 +41,12 @@ class DataSet(Frozen):
     """Names of all columns, for files without a header."""
     also: str | None = None
     """Name of an optional extra last column."""
+    replace_invalid_bytes: bool = False
+    """Whether bytes that are not UTF-8 become U+FFFD. It must not make two labels equal."""
+
+    def fits(self, names: Iterable[str]) -> bool:
+        """Return whether a table with these columns belongs to the data set."""
+        return set(map(label_key, names)) >= set(map(label_key, (*self.columns, self.label)))
 
 
 Catalogue = tuple[DataSet, ...]
@@ -76,6 +82,11 @@ def known_names(catalogue: Catalogue) -> Mapping[int, Sequence[str]]:
     return longer | {len(names): names for names, _ in named}
 
 
+def replaces_invalid_bytes(catalogue: Catalogue, names: Sequence[str]) -> bool:
+    """Return that setting of the first data set that has these columns."""
+    return next((entry.replace_invalid_bytes for entry in catalogue if entry.fits(names)), False)
+
+
 def recognised(
     table: Table, columns: TableColumns, missing: Missing | None, catalogue: Catalogue
 ) -> tuple[TableColumns, Missing, list[str]]:
@@ -90,8 +101,7 @@ def recognised(
     ignore = columns.ignore
     for entry in catalogue:
         entry_label = by_key.get(entry.label.casefold())
-        has_columns = by_key.keys() >= {name.casefold() for name in entry.columns}
-        if entry_label is None or not has_columns or label not in (None, entry_label):
+        if entry_label is None or not entry.fits(table.names) or label not in (None, entry_label):
             continue
         if _has_benign(table, entry_label, benign or entry.benign):
             label, benign, missing = entry_label, benign or entry.benign, missing or entry.missing

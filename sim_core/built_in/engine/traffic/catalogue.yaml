@@ -2,10 +2,17 @@
 # `names` of the entry with the same column count. Settings in traffic.columns take precedence.
 #   label: label column; benign: benign labels, * is a wildcard
 #   missing: handling of missing values, see traffic.missing
-- title: CIC-IDS2017, CSE-CIC-IDS2018
+#   replace_invalid_bytes: bytes that are not UTF-8 become U+FFFD. Without this, the file is refused
+- title: CSE-CIC-IDS2018
+  columns: [Flow Duration, Tot Fwd Pkts, Label]
+  label: Label
+  benign: [BENIGN]
+
+- title: CIC-IDS2017
   columns: [Flow Duration, Label]
   label: Label
   benign: [BENIGN]
+  replace_invalid_bytes: true # the labels of web attacks have the byte 0x96, and in copies U+FFFD
 
 - title: UNSW-NB15
   names: >-

@@ -11,7 +11,7 @@ import json
 import os
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +22,7 @@ from quorumlab.sim_core.built_in.engine.traffic.catalogue import (
     Catalogue,
     known_names,
     read_catalogue,
+    replaces_invalid_bytes,
 )
 from quorumlab.sim_core.built_in.engine.traffic.rows import Rows, rows_of
 from quorumlab.sim_core.built_in.engine.traffic.tables import files_of, open_table
@@ -75,7 +76,8 @@ def _read(
     """Read a table. `stamp` invalidates the caches when a file changes."""
 
     def read() -> Rows:
-        with open_table(path, known_names(catalogue), max_mb) as table:
+        is_lenient = partial(replaces_invalid_bytes, catalogue)
+        with open_table(path, known_names(catalogue), max_mb, is_lenient) as table:
             known = dict(families) if families else None
             return rows_of(table, columns, catalogue, known, missing)
 

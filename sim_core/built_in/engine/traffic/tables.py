@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import glob
 import gzip
+import io
 import math
 import re
+import shutil
 import zipfile
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -22,6 +24,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.delimited import (
     SEPARATORS,
     grouped_number,
@@ -199,9 +202,21 @@ class Table:
         return self.connection.execute(f"SELECT {expression} FROM flows").fetchone()[0]
 
 
+@dataclass(frozen=True)
+class _TextRules:
+    """The arguments of `open_table` that concern delimited text, and a folder for copies."""
+
+    known: Mapping[int, Sequence[str]]
+    is_lenient: Callable[[Sequence[str]], bool]
+    folder: Path
+
+
 @contextmanager
 def open_table(
-    path: Path, known: Mapping[int, Sequence[str]], max_mb: int | None = None
+    path: Path,
+    known: Mapping[int, Sequence[str]],
+    max_mb: int | None = None,
+    is_lenient: Callable[[Sequence[str]], bool] = lambda _: False,
 ) -> Iterator[Table]:
     """Open a file, or all files in a folder, as one table.
 
@@ -209,6 +224,8 @@ def open_table(
         path: The file or folder. The format is detected from the content.
         known: Column names for headerless text, by column count.
         max_mb: Maximum megabytes of text to use. Larger tables are subsampled evenly.
+        is_lenient: Says for the column names of a text file whether bytes that are not UTF-8 are
+            replaced. DuckDB cannot do that, so it then reads a temporary copy.
 
     Raises:
         DataError: there is no table, or it cannot be read.
@@ -222,11 +239,10 @@ def open_table(
         raise DataError(f"data file {path} cannot be read: {_reason(error)}") from error
     if not found:
         raise DataError(f"{path} is empty" if path.is_file() else f"{path} has no files")
-    connection = duckdb.connect(
-        config={"autoinstall_known_extensions": False, "autoload_known_extensions": False}
-    )
-    try:
+    no_extensions = {"autoinstall_known_extensions": False, "autoload_known_extensions": False}
+    with TemporaryFolder() as folder, duckdb.connect(config={**no_extensions}) as connection:
         connection.execute("SET temp_directory = ''")
+        connection.execute("SET allowed_directories = ?", [[str(folder)]])
         allowed = [name for each in paths for name in (str(each), glob.escape(str(each)))]
         connection.execute("SET allowed_paths = ?", [allowed])
         connection.execute("SET TimeZone = 'UTC'")
@@ -235,11 +251,9 @@ def open_table(
         try:
             n_bytes = sum(_text_bytes(each, head) for each, head in found.items())
             every = 1 if max_mb is None else max(1, math.ceil(n_bytes / max_mb / 1e6))
-            yield _read(connection, path, found, known, every)
+            yield _read(connection, path, found, _TextRules(known, is_lenient, folder), every)
         except duckdb.Error as error:
             raise DataError(f"{path} cannot be read as a table: {_reason(error)}") from error
-    finally:
-        connection.close()
 
 
 def files_of(path: Path) -> list[Path]:
@@ -255,7 +269,7 @@ def _read(
     connection: Any,
     path: Path,
     found: Mapping[Path, bytes],
-    known: Mapping[int, Sequence[str]],
+    rules: _TextRules,
     every: int,
 ) -> Table:
     """Read files of one format into the table `flows`. `found` maps each to its first bytes."""
@@ -295,8 +309,7 @@ def _read(
     else:
         for k, (file, head) in enumerate(zip(paths, heads, strict=True)):
             try:
-                head[: head.rfind(b"\n") + 1].decode("utf-8")  # whole lines: no split characters
-                _read_text(table, k, file, head, known)
+                _read_text(table, k, file, head, rules)
             except UnicodeError:
                 raise DataError(f"{file} is not UTF-8 text. {SAVE_AS_UTF_8}") from None
         parts = [f"SELECT * FROM part{k}" for k in range(len(paths))]
@@ -320,9 +333,7 @@ def _read(
     return table
 
 
-def _read_text(
-    table: Table, number: int, file: Path, head: bytes, known: Mapping[int, Sequence[str]]
-) -> None:
+def _read_text(table: Table, number: int, file: Path, head: bytes, rules: _TextRules) -> None:
     """Read delimited text into the table `partNUMBER`.
 
     Raises:
@@ -331,14 +342,21 @@ def _read_text(
     """
     import duckdb
 
-    connection, path, hints = table.connection, _literal(glob.escape(str(file))), ""
+    n_before = _lines_before(head)
+    first_line = head.decode("utf-8-sig", errors="replace").splitlines()[n_before : n_before + 1]
+    source = file
+    if rules.is_lenient(re.split(f'[{SEPARATORS}"]', "".join(first_line))):
+        source = _copy_as_utf_8(file, rules.folder / "copy.csv")
+        head = _head(source)
+    head[: head.rfind(b"\n") + 1].decode("utf-8")  # whole lines: no split characters
+    connection, path, hints = table.connection, _literal(glob.escape(str(source))), ""
     names: Sequence[str] | None = _zeek_names(head)
     is_zeek = names is not None
     if names is not None:
         hints = (
             f", delim = '\t', header = false, comment = '#', quote = '', names = {_literal(names)}"
         )
-    elif (n_before := _lines_before(head)) > 0:
+    elif n_before > 0:
         hints = f", skip = {n_before}"
         table.notes.append(f"the table begins in line {n_before + 1}")
     sniff = (
@@ -362,7 +380,7 @@ def _read_text(
                 f"{file}: its first line looks like a header that numbers the columns, and would be "
                 "read as data. Give the columns names, such as x0 and x1, or remove the line"
             )
-        names = known.get(len(columns))
+        names = rules.known.get(len(columns))
         table.notes.append("no header: the first row is data")
     table.has_header = has_header
     types = [column["type"] for column in columns]
@@ -422,6 +440,19 @@ def _read_text(
         )
     table.notes.append(f"malformed lines skipped: {len(rejected):,}, the first is line {line}")
     table.changes.append(table.notes[-1])
+
+
+def _copy_as_utf_8(file: Path, copy: Path) -> Path:
+    """Write and return a decompressed copy in which bytes that are not UTF-8 are U+FFFD."""
+    try:
+        with (
+            io.TextIOWrapper(_opened(file), "utf-8", errors="replace", newline="") as source,
+            copy.open("w", encoding="utf-8", newline="") as target,
+        ):
+            shutil.copyfileobj(source, target)
+    except (OSError, EOFError) as error:
+        raise DataError(f"{file} cannot be copied to {copy.parent}: {_reason(error)}") from error
+    return copy
 
 
 def _split_last(connection: Any, part: str, name: str) -> None:

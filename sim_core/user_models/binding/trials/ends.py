@@ -96,7 +96,8 @@ def _try(settings: ExternalSettings, loaded: LoadedModel) -> None:
     if tries_end and binding.kind == "program":
         _expect_end_of_program(settings, loaded, request, poll)
     elif tries_end:
-        may_stop = description["form"] == "agentpy" and "stop" in words
+        has_stop = description["form"] == "agentpy" or description.get("can_stop", False)
+        may_stop = has_stop and "stop" in words
         may_get_flag = has_flag_word or may_stop or "running" in words
         ending = _ending(loaded, request | {"task": "end", "may_get_flag": may_get_flag}, poll)
         is_unseen = not ending.was_built and may_get_flag and not description.get("is_mesa")
@@ -126,7 +127,8 @@ def _expect_end(settings: ExternalSettings, loaded: LoadedModel, ending: Ending)
     is_open = settings.simulation.steps == OPEN
     question = ending.question
     if ending.has_ended and not (ending.length or question) and "stop_when" in binding.guessed:
-        question = no_step(None, has_steps=not is_open)
+        flag = "stopped" if binding.stop_when == "stopped" else None
+        question = no_step(flag, has_steps=not is_open)
     if question:
         raise ConfigurationError(
             f"{name_of(settings.program)}: {question}", subjects=("stop_when",)
@@ -139,6 +141,8 @@ def _expect_end(settings: ExternalSettings, loaded: LoadedModel, ending: Ending)
         reason = f"failed in a trial of whether it ends ({ending.failure})"
     elif has_library and ending.length > 1:
         reason = f"has not ended in a trial of {ending.length:,} steps"
+    elif has_library and loaded.description.get("can_stop"):
+        reason = "does not call `stop()` in its own files"
     elif has_library:
         reason = "does not set `running` in its own files"
     else:

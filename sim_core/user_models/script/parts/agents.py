@@ -19,6 +19,12 @@ def take_step(model: Any, *others: Any) -> Any:
     return model.run_for(1) if is_mesa and hasattr(model, "run_for") else model.step()
 
 
+def has_stopped(model: Any) -> bool:
+    """Return whether a model has called `stop()` of Mesa 4."""
+    base = importlib.import_module("mesa").Model
+    return isinstance(model, base) and hasattr(base, "stopped") and base.stopped.fget(model)
+
+
 def collectors(model: Any) -> dict[str, Any]:
     """Return a model's DataCollectors by name."""
     held = {
@@ -97,8 +103,13 @@ def collect_last(collector: Any, model: Any) -> None:
 def recorded(model: Any) -> list[Any]:
     """Return the present values of the data sets that a Mesa model records."""
     tables = {}
-    for name, dataset in getattr(getattr(model, "data_registry", None), "datasets", {}).items():
-        data = dataset.data
+    datasets = dict(getattr(getattr(model, "data_registry", None), "datasets", {}))
+    for held in vars(model).values():
+        if hasattr(type(held), "record_now"):  # Mesa 4
+            datasets.update({name: each.state for name, each in held.datasets.items()})
+    for name, dataset in datasets.items():
+        has_data = hasattr(type(dataset), "data")
+        data = dataset.data if has_data else dataset.take_snapshot(model.time).to_pylist()
         if hasattr(data, "shape"):
             data = [dict(zip(dataset._attributes, row)) for row in data.tolist()]
         tables[name] = (

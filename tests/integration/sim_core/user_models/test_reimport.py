@@ -43,6 +43,7 @@ def _in_project(tmp_path, monkeypatch):
     "a compiled library",
     "an option that changes what pandas computes",
     "the events of Mesa",
+    "a registration at one point",
 )
 @pytest.mark.parametrize("habit", [*HABITS, "a new built-in name", "the time zone"])
 def test_no_run_sees_what_an_earlier_one_has_left(habit, tmp_path):
@@ -101,7 +102,8 @@ def test_model_that_only_uses_its_libraries_keeps_its_checkpoint(isolation, tmp_
 
 def test_libraries_that_are_imported_again_need_no_new_interpreter(tmp_path, monkeypatch):
     model = """
-        import os, networkx as nx, toolkit
+        import numbers, os, networkx as nx, toolkit
+        numbers.Real.register(toolkit.Thing)
         def f(seed=0):
             print(os.getpid())
             return {"y": next(toolkit.ids) + nx.diameter(nx.gnp_random_graph(5, 1, seed=seed))}

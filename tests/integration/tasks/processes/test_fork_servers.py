@@ -12,7 +12,7 @@ from quorumlab.sim_core.system.machine.operating_system import can_fork
 pytestmark = pytest.mark.skipif(not can_fork(), reason="this system starts interpreters")
 
 CHILD = """
-import os, sys, threading
+import gc, os, sys, threading
 from quorumlab.tasks.processes.child_process import from_parent
 
 def main():
@@ -21,6 +21,7 @@ def main():
     parent.send({
         "arguments": arguments, "is_fork": "colorsys" in sys.modules, "files": files,
         "threads": len(os.listdir("/proc/self/task")), "has_plugin": "plugin" in sys.modules,
+        "gc": gc.get_threshold(),
         "variables": dict(os.environ), "folder": os.getcwd(), "session": os.getsid(0) == os.getpid(),
     })
     sys.exit(parent.recv())
@@ -68,6 +69,8 @@ def test_fork_has_the_imports_and_nothing_that_came_later(tmp_path):
         """
         os.environ["OF_THE_COMMAND"] = "1"
         early = open("early.txt", "w")
+        import gc
+        gc.set_threshold(100_000, 20, 20)
         keep_server()
         import plugin
         database = sqlite3.connect("ledger.db")
@@ -84,7 +87,9 @@ def test_fork_has_the_imports_and_nothing_that_came_later(tmp_path):
         """,
     )
     assert [name for name in seen.pop("files") if str(tmp_path) in name] == []
+    fresh = [sys.executable, "-I", "-c", "import gc; print(list(gc.get_threshold()))"]
     assert seen == {
+        "gc": json.loads(subprocess.check_output(fresh)),
         "arguments": ["a b"],
         "is_fork": True,
         "threads": 1,

@@ -35,7 +35,7 @@ def test_mlflow_keys_are_normal_paths_and_apart_from_bounds():
 
 def test_csv_has_no_formula():
     text = escaping.csv_text([{"name": name, "value": -1.5} for name in NAMES])
-    rows = list(csv.DictReader(io.StringIO(text, newline="")))
+    rows = list(csv.DictReader(io.StringIO(text.encode().decode("utf-8-sig"), newline="")))
     assert len({row["name"] for row in rows}) == len(NAMES)
     for row, name in zip(rows, NAMES, strict=True):
         assert row in [{"name": cell, "value": "-1.5"} for cell in (name, f"'{name}")]

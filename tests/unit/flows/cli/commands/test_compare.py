@@ -44,7 +44,7 @@ def test_files_have_every_comparison(finished: Path, tmp_path: Path) -> None:
     assert (document["alpha"], document["baseline"]) == (0.02, "few")
     assert document["experiments"][0]["points"] == ["few", "many", "few_late", "many_late"]
     found = {(c["point"], c["metric"]): c for c in document["comparisons"]}
-    rows = csv.DictReader(table.read_text().splitlines())
+    rows = csv.DictReader(table.read_text("utf-8-sig").splitlines())
     assert [(row["point"], row["metric"]) for row in rows] == list(found)
     f1 = found["many", "f1"]
     assert (f1["n"], f1["is_paired"]) == (REPLICATES, True)

@@ -59,6 +59,32 @@ def test_text_that_is_not_utf_8_is_refused(tmp_path: Path, encoding: str, n_befo
         read_rows(tmp_path / "t.csv", TableColumns())
 
 
+def test_published_cic_ids_2017_gives_the_rows_of_its_copy_in_utf_8() -> None:
+    published, copy = (
+        read_rows(data_file(f"samples/cicids2017{ending}.csv"), TableColumns())
+        for ending in ("_cp1252", "")
+    )
+    assert np.bincount(published.label).tolist() == [250, 2, 2, 3]
+    assert (published.families, published.notes) == (copy.families, copy.notes)
+    assert np.array_equal([published.label, *published.values], [copy.label, *copy.values])
+
+
+@pytest.mark.parametrize("n_before", [10, 20_000])
+@pytest.mark.parametrize("pack", [bytes, gzip.compress])
+def test_invalid_byte_of_cic_ids_2017_costs_no_row(
+    tmp_path: Path, n_before: int, pack: Callable[[bytes], bytes]
+) -> None:
+    benign = b" Flow Duration, Label\r\n" + b"1,BENIGN\r\n" * n_before
+    for day, dash in enumerate((b"\x96", "\N{REPLACEMENT CHARACTER}".encode())):
+        attack = b"%d,Web Attack %s XSS\r\n" % (day + 5, dash)
+        (tmp_path / f"day{day}.csv{'' if pack is bytes else '.gz'}").write_bytes(
+            pack(benign + attack)
+        )
+    rows = read_rows(tmp_path, TableColumns())
+    assert rows.families == ("Web Attack \N{REPLACEMENT CHARACTER} XSS",)
+    assert (rows.label.size, rows.values[0][rows.label == 1].tolist()) == (2 * n_before + 2, [5, 6])
+
+
 def frame(n: int = 200) -> pd.DataFrame:
     row = np.arange(n)
     noise = np.random.default_rng(0).normal(size=(2, n))
