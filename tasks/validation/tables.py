@@ -7,7 +7,6 @@ and units. The data that is checked must not depend on the other runs or on an e
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import contextmanager
 from typing import NamedTuple
 
 import numpy as np
@@ -15,15 +14,14 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.runs.files.run_files import RunFiles
-from quorumlab.sim_core.runs.files.small_files import StoredFile
-from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
+from quorumlab.sim_core.runs.records.checks import check_file
+from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, fingerprints
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.names import under_own_names
@@ -155,15 +153,6 @@ def _steps(
         yield run_id, pd.DataFrame({"step": np.arange(n), **padded})
 
 
-@contextmanager
-def _opened(ledger: Ledger, run: RunRow, name: str) -> Iterator[pq.ParquetFile]:
+def _opened(ledger: Ledger, run: RunRow, name: str) -> pq.ParquetFile:
     folder = RunFiles(ledger.workspace).of(run.run_key, run.horizon, run.attempt)
-    stored = StoredFile(folder, table_file(name, descriptions(run.details)))
-    try:
-        with pq.ParquetFile(stored.source()) as file:
-            yield file
-    except (OSError, pa.ArrowInvalid) as error:
-        raise WorkspaceError(
-            f"the table {name} in {stored.path} is missing or damaged",
-            advice=f"To restore it: quorumlab replay {run.run_key[:12]}",
-        ) from error
+    return pq.ParquetFile(check_file(folder, name, fingerprints(run.details)[name]).source())

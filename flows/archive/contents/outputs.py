@@ -25,6 +25,7 @@ from quorumlab.flows.archive.contents.project import CONFIDENTIAL, EXCLUDED, Pro
 from quorumlab.sim_core.model_interface.outputs import WRITTEN
 from quorumlab.sim_core.runs.files.run_files import PRINTED, RunFiles
 from quorumlab.sim_core.runs.files.small_files import StoredFile
+from quorumlab.sim_core.runs.records.checks import check_files
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.system.folders.workspace import write_whole
 
@@ -40,14 +41,21 @@ class RunFile(NamedTuple):
 
 
 def files_of_runs(workspace: Path, rows: Iterable[RunRow]) -> list[RunFile]:
-    """Return the stored files of runs."""
+    """Return the stored files of runs.
+
+    Raises:
+        WorkspaceError: a table or an array is missing or damaged.
+    """
     files = RunFiles(workspace)
-    return [
-        RunFile(stored.name.removeprefix(f"{WRITTEN}/"), stored)
-        for row in rows
-        if row.has_result
-        for stored in files.stored(row.run_key, row.horizon, row.attempt)
-    ]
+    found = list[RunFile]()
+    for row in (row for row in rows if row.has_result):
+        result = row.run_key, row.horizon, row.attempt
+        check_files(files.of(*result), row.details)
+        found += [
+            RunFile(stored.name.removeprefix(f"{WRITTEN}/"), stored)
+            for stored in files.stored(*result)
+        ]
+    return found
 
 
 def publishable(

@@ -11,12 +11,13 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.errors import UserError, WorkspaceError
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.runs.files.run_files import RunFiles
-from quorumlab.sim_core.runs.files.small_files import StoredFile, many_reads
-from quorumlab.sim_core.runs.records.stored import array_file, arrays_of, descriptions
+from quorumlab.sim_core.runs.files.small_files import many_reads
+from quorumlab.sim_core.runs.records.checks import check_file
+from quorumlab.sim_core.runs.records.stored import arrays_of, descriptions, fingerprints
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed, shown
 
@@ -63,16 +64,9 @@ def _columns_of_runs(frame: Frame) -> pd.DataFrame:
 
 
 def _read(files: RunFiles, run: RunRecord, name: str) -> NDArray[Any]:
-    stored = arrays_of(run.details)
     folder = files.of(run.run_id, run.horizon, run.stored.attempt)
-    file = StoredFile(folder, array_file(name, stored))
-    try:
-        return file.read_array(is_mapped=stored[name].n_bytes > MAPPED_BYTES)
-    except (OSError, ValueError, EOFError) as error:
-        raise WorkspaceError(
-            f"the array {name} in {file.path} cannot be read: {error}",
-            advice=f"To restore it: quorumlab replay {run.run_id[:12]}",
-        ) from error
+    file = check_file(folder, name, fingerprints(run.details)[name])
+    return file.read_array(is_mapped=arrays_of(run.details)[name].n_bytes > MAPPED_BYTES)
 
 
 def _no_such_array(runs: Sequence[RunRecord], name: str) -> UserError:

@@ -13,6 +13,8 @@ from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import many_reads
+from quorumlab.sim_core.runs.records.checks import check_files
+from quorumlab.sim_core.runs.run_row import WITH_RESULT
 from quorumlab.sim_core.text.messages import expect_known
 
 if TYPE_CHECKING:
@@ -134,7 +136,7 @@ class RunData:
             run_id: The ID of the run, from the column `run_id` of `runs`.
 
         Raises:
-            UserError: The run does not exist.
+            UserError: The run does not exist, or one of its tables or arrays is damaged.
 
         Examples:
             >>> results = load("tills")
@@ -143,6 +145,8 @@ class RunData:
         """
         run = self._run(run_id)
         files = RunFiles(self.folder.parents[1])
+        if run.state in WITH_RESULT:
+            check_files(files.of(run_id, run.horizon, run.stored.attempt), run.details)
         return files.in_state(run.state, run_id, run.horizon, run.stored.attempt, run.error)
 
     def _labels_of_runs(self) -> list[str]:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Collection, Iterable, Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -13,12 +12,13 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.errors import UserError, WorkspaceError
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.tables.entries import entries_of
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import StoredFile
+from quorumlab.sim_core.runs.records.checks import check_file
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed, is_number
 from quorumlab.sim_core.runs.records.stored import (
     EMPTY,
@@ -26,6 +26,7 @@ from quorumlab.sim_core.runs.records.stored import (
     FINAL_AGENTS,
     SMALL,
     Description,
+    Fingerprint,
     arrays_of,
     descriptions,
     table_file,
@@ -114,8 +115,7 @@ class RunTables:
         schemas = {}
         for part in self.parts:
             if part.stored.schema not in schemas and not part.is_from_metrics:
-                with self.reading(part):
-                    schemas[part.stored.schema] = pq.read_schema(part.file.source())
+                schemas[part.stored.schema] = pq.read_schema(self.checked(part).source())
         return schemas
 
     @cached_property
@@ -145,16 +145,14 @@ class RunTables:
         """Return whether a run's file has the common schema of all runs."""
         return bool(self._schemas[part.stored.schema].equals(self.schema))
 
-    @contextmanager
-    def reading(self, part: Part) -> Iterator[None]:
-        """Raise a `WorkspaceError` with advice if the block cannot read the part's file."""
-        try:
-            yield
-        except (OSError, pa.ArrowInvalid) as error:
-            raise WorkspaceError(
-                f"the table {self.name} in {part.file.path} is missing or damaged",
-                advice=f"To restore it: quorumlab replay {part.run.run_id[:12]}",
-            ) from error
+    def checked(self, part: Part) -> StoredFile:
+        """Return the file of a part.
+
+        Raises:
+            WorkspaceError: it is missing, or its content differs from the hash in the ledger.
+        """
+        stored = Fingerprint("table", part.file.name, part.stored.sha256)
+        return check_file(part.file.folder, self.name, stored)
 
     def read(
         self, part: Part, columns: Iterable[str] | None = None, steps: Iterable[float] | None = None
@@ -165,7 +163,7 @@ class RunTables:
         if part.is_from_metrics:
             return conformed(self._from_metrics[part.run.number], schema)
         stored_names = self._schemas[part.stored.schema].names
-        with self.reading(part), pq.ParquetFile(part.file.source(), pre_buffer=False) as file:
+        with pq.ParquetFile(self.checked(part).source(), pre_buffer=False) as file:
             wanted = [name for name in stored_names if name in names]
             if steps is None or not part.stored.rows:
                 table = file.read(wanted, use_threads=False)

@@ -1,18 +1,59 @@
-"""Compare the tables and arrays of a run with the hashes in the ledger."""
+"""Compare the tables and arrays of a run with the hashes in the ledger.
+
+Every reader calls `check_file` first. A command that reads no file only asks for `lost_tables`, since to
+hash all files of a large experiment can take minutes.
+"""
 
 from __future__ import annotations
 
 import hashlib
 from collections.abc import Mapping
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.hashing import sha256_of_file
-from quorumlab.sim_core.runs.files.small_files import StoredFile
+from quorumlab.sim_core.runs.files.small_files import SmallFiles, StoredFile
 from quorumlab.sim_core.runs.records.stored import Fingerprint, arrays_of, fingerprints
 from quorumlab.sim_core.text.messages import shortened
 
 PARQUET_END = b"PAR1"
+
+
+def check_file(folder: Path, name: str, stored: Fingerprint) -> StoredFile:
+    """Return the file of a result's table or array, after comparing it with the hash in the ledger.
+
+    A process hashes a file again only if its size or times have changed.
+
+    Raises:
+        WorkspaceError: the file is missing, or has another content.
+    """
+    file = StoredFile(folder, stored.file)
+    holder = file.path if file.path.is_file() else SmallFiles(folder.parent).path
+    problem = "is missing"
+    if holder.is_file():
+        status = holder.stat()
+        stamp = status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+        problem = _cached_damage(folder, stored, stamp)
+    if problem:
+        raise WorkspaceError(
+            f"the {stored.kind} {name} in {file.path} {problem}",
+            advice=f"To restore it: quorumlab replay {folder.name[:12]}. "
+            "If the run cannot be repeated exactly, run the experiment with fresh=true",
+        )
+    return file
+
+
+def check_files(folder: Path, details: Mapping[str, Any]) -> None:
+    """Call `check_file` for all tables and arrays of a result."""
+    for name, stored in fingerprints(details).items():
+        check_file(folder, name, stored)
+
+
+@lru_cache(maxsize=2**14)
+def _cached_damage(folder: Path, stored: Fingerprint, _stamp: tuple[int, ...]) -> str:
+    return _damage(folder, stored)
 
 
 def damaged_tables(folder: Path, details: Mapping[str, Any]) -> dict[str, str]:
@@ -54,7 +95,8 @@ def _damage(folder: Path, stored: Fingerprint) -> str:
         return "is missing"
     try:
         if stored.kind == "table":
-            found = table_hash(pq.ParquetFile(file.source()).read())
+            with pq.ParquetFile(file.source()) as opened:
+                found = table_hash(opened.read(use_threads=False))
         elif file.path.is_file():
             found = sha256_of_file(file.path)
         else:

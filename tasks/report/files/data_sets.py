@@ -78,7 +78,7 @@ def _write_data_set(tables: RunTables, folder: Path) -> list[Path]:
         first = parts[0]
         file = point_folders[first.run.label] / f"{first.run.replicate:05d}.parquet"
         if len(parts) == 1 and _has_own_file(first) and tables.is_common(first):
-            link_whole(folder / file, first.file.path)
+            link_whole(folder / file, tables.checked(first).path)
         else:
             write_whole(folder / file, as_parquet(pa.concat_tables(map(tables.read, parts))))
         files.append(file)

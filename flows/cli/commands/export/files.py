@@ -24,6 +24,7 @@ from quorumlab.sim_core.model_process.protocol import valid_json
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import many_reads
+from quorumlab.sim_core.runs.records.checks import check_files
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
@@ -89,6 +90,7 @@ def _write_files(
     runs = ledger.runs_of(name)
     run_files = RunFiles(place.folder)
     for run in (row for row in runs if row.has_result):
+        check_files(run_files.of(run.run_key, run.horizon, run.attempt), run.details)
         for stored_file in run_files.stored(run.run_key, run.horizon, run.attempt):
             if not (descriptions(run.details) and stored_file.name.startswith(f"{TABLES}/")):
                 write_whole(
