@@ -14,7 +14,7 @@ from quorumlab.sim_core.ledger.writer import QueueCounts
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, summarised
-from quorumlab.tasks.report.drawing.study_figures import pictures_in
+from quorumlab.tasks.report.drawing.study_figures import missing_in, pictures_in
 
 NO_WORK = Execution()
 
@@ -80,6 +80,11 @@ class Outcome:
     def figure(self) -> Path | None:
         """The path of the figure that shows the answer, or None if it has not been written."""
         return next(iter(self.figures), None)
+
+    @property
+    def missing_figures(self) -> list[str]:
+        """A sentence for each figure that could not be drawn."""
+        return missing_in(self.folder) if self.folder else []
 
     @property
     def warnings(self) -> list[str]:

@@ -111,8 +111,11 @@ def _prepare_with_drawable_figures(config: ExperimentConfig, points: list[Point]
         if unfit not in named.get(section, ()):
             raise
         kept = {name: each for name, each in named[section].items() if name != unfit}
-        get_run_logger().warning("A %s is left out. %s", section.removesuffix("s"), str(error))
-    return _prepare_with_drawable_figures(config.model_copy(update={section: kept}), points)
+        reason = f"A {section.removesuffix('s')} is left out. {error}"
+    get_run_logger().warning("%s", reason)
+    output = config.output.model_copy(update={"left_out": (*config.output.left_out, reason)})
+    changes = {section: kept, "output": output}
+    return _prepare_with_drawable_figures(config.model_copy(update=changes), points)
 
 
 @contextmanager

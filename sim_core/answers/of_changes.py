@@ -27,10 +27,12 @@ from quorumlab.sim_core.answers.of_points import FEW_ROWS
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
 from quorumlab.sim_core.inference.changes.regression import (
+    OVERALL,
     Regression,
     defined,
     is_changed,
     is_worse,
+    loss_of,
 )
 from quorumlab.sim_core.inference.comparison import Comparison, most_significant
 from quorumlab.sim_core.inference.factors import points_of
@@ -54,6 +56,7 @@ from quorumlab.sim_core.text.messages import counted, listed, shortened
 
 MAX_METRICS = 4
 MAX_SUBJECT = 40
+ON_AVERAGE = "on average over the points"
 LEADING = "leading changes"
 """The key in `analyses` for the comparisons of the answer's leading metric."""
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
@@ -76,10 +79,7 @@ def findings_of_changes(
         after: The runs after the edit.
         alpha: The significance level, for the legend.
     """
-    by_metric: dict[str, list[Comparison]] = {}
-    for change in found.comparisons:
-        if (change.point, change.metric) in found.moved and change.verdict != Verdict.EQUAL:
-            by_metric.setdefault(change.metric, []).append(change)
+    by_metric = _moved_by_metric(found)
     shown = Counter(
         change.metric for change in (*found.comparisons, *found.overall) if change.is_finding
     )
@@ -126,6 +126,30 @@ def findings_of_changes(
         short_tables=partial(_tables, moved, FEW_ROWS),
         glance=_map(layout, found, ranked[0]) if layout and _is_plane(layout) else None,
     )
+
+
+def _moved_by_metric(regression: Regression) -> dict[str, list[Comparison]]:
+    by_metric: dict[str, list[Comparison]] = {}
+    for change in regression.comparisons:
+        if (change.point, change.metric) in regression.moved and change.verdict != Verdict.EQUAL:
+            by_metric.setdefault(change.metric, []).append(change)
+    return by_metric
+
+
+def _averages(moved: Sequence[Comparison], regression: Regression) -> list[Comparison]:
+    """Return a metric's change on average over the points, unless each point has a finding itself."""
+    if all(comparison.verdict in FINDINGS for comparison in moved):
+        return []
+    return [each for each in regression.overall if each.metric == moved[0].metric]
+
+
+def _leads(average: Comparison, moved: Sequence[Comparison]) -> bool:
+    """Return whether a change on average matters as much as that of any single point."""
+
+    def weight(comparison: Comparison) -> tuple[bool, bool]:
+        return is_worse(comparison), is_changed(comparison)
+
+    return weight(average) >= max(map(weight, moved))
 
 
 def _of_others(regression: Regression, ranked: Sequence[str], runs: Runs) -> Iterator[Statement]:
@@ -187,14 +211,9 @@ def _of_metric(
     }
     verdicts = [verdict for verdict in groups if verdict in FINDINGS and groups[verdict]]
     verdicts.sort(key=lambda verdict: not any(map(is_changed, groups[verdict])))
-    is_everywhere = sum(len(groups[verdict]) for verdict in verdicts) == len(moved)
-    overall = [
-        comparison
-        for comparison in regression.overall
-        if comparison.metric == metric and not is_everywhere
-    ]
-    for comparison in overall:
-        yield _of_finding(comparison, regression, names, "on average over the points")
+    overall = _averages(moved, regression)
+    on_average = partial(_of_finding, regression=regression, names=names, where=ON_AVERAGE)
+    yield from (on_average(each) for each in overall if _leads(each, moved))
     n_open = len(groups[Verdict.TOO_FEW])
     for verdict in verdicts:
         # The count must be that of `Regression.losses`.
@@ -208,6 +227,7 @@ def _of_metric(
     unsettled = [groups[verdict] for verdict in UNSETTLED if groups[verdict]]
     for group in unsettled:
         yield _without_finding(group, regression, names)
+    yield from (on_average(each) for each in overall if not _leads(each, moved))
     if verdicts or overall or unsettled:
         return
     small = groups[Verdict.NO_DIFFERENCE]
@@ -259,8 +279,9 @@ def _where(group: Sequence[Comparison], n_points: int, names: Names) -> str:
 
 
 def on_losses(regression: Regression, names: Names = PLAIN) -> list[str]:
-    """Return a sentence on each result that is worse, or has no value any more."""
-    losses = [sentence_of(loss, names) for loss in regression.losses]
+    """Return a sentence on each result that is worse, or has no value any more. A metric's largest loss comes first."""
+    ranked = sorted(regression.losses, key=lambda c: (regression.place_of(c.metric), -loss_of(c)))
+    losses = [sentence_of(loss, names) for loss in ranked]
     return [*losses, *_on_lost_values(regression, names)]
 
 
@@ -292,7 +313,7 @@ def _unit_changes(regression: Regression) -> list[str]:
 
 
 def in_brief(regression: Regression, names: Names) -> str:
-    """Return the leading change in a few words, such as `stock 50 → 30`, or "" if there is none."""
+    """Return the change that leads the answer, such as `stock 50 → 30 at boats 20`, or "" if there is none."""
     changed = regression.changed
     if regression.lost and not any(map(is_worse, changed)):
         return _on_lost_values(regression, names)[0]
@@ -300,10 +321,18 @@ def in_brief(regression: Regression, names: Names) -> str:
         return ""
     alike = [each for each in changed if is_worse(each) == is_worse(changed[0])]
     metrics = sorted({each.metric for each in alike}, key=regression.place_of)
-    largest = _largest([each for each in alike if each.metric == metrics[0]])
-    was, now = _means(largest)
-    subject = as_subject(shortened(largest.outcome.words or largest.metric, MAX_SUBJECT))
-    text = f"{subject} {was} → {now} {largest.meaning.unit}".rstrip()
+    own = [each for each in alike if each.metric == metrics[0]]
+    at_points = [each for each in own if each.point != OVERALL]
+    moved = _moved_by_metric(regression).get(metrics[0], ())
+    averages = [each for each in _averages(moved, regression) if _leads(each, moved)]
+    leading = _largest(averages or at_points or own)
+    was, now = _means(leading)
+    subject = as_subject(shortened(leading.outcome.words or leading.metric, MAX_SUBJECT))
+    text = f"{subject} {was} → {now} {leading.meaning.unit}".rstrip()
+    if leading.point == OVERALL:
+        text += f" {ON_AVERAGE}"
+    elif len({each.point for each in regression.comparisons}) > 1:
+        text += f" at {shortened(names.mention(leading.point), MAX_SUBJECT)}"
     return f"{text}, and {len(metrics) - 1} more" if metrics[1:] else text
 
 

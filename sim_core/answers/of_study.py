@@ -24,6 +24,9 @@ if TYPE_CHECKING:  # they are slow to import
     from quorumlab.sim_core.figures.tables.source import Source
     from quorumlab.sim_core.ledger.store import Ledger
 
+LEFT_OUT = "left-out"
+"""The code of the note that a figure or a threshold does not fit the values of a form."""
+
 
 def within(figure: Figure, where: Where) -> Figure:
     """Restrict a figure to a study's slice. If both name a factor, the figure's values apply."""

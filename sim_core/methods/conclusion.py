@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.answers.of_study import with_title_doubts
+from quorumlab.sim_core.answers.of_study import LEFT_OUT, with_title_doubts
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -33,6 +33,7 @@ def findings_of(method: Method, so_far: History) -> Findings:
         found = with_thresholds(found, so_far, method.config)
     name = so_far.name
     warnings = [*warnings_of_runs(method, so_far.results), *found.warnings]
+    warnings += [Doubt(LEFT_OUT, reason) for reason in method.config.output.left_out]
     if so_far.experiment.state not in ENDED and all(w.code != UNFINISHED for w in warnings):
         advice = f"Wait for its command, or continue it: quorumlab resume {name}"
         message = "{subjects} has not ended, so its answer may change"

@@ -249,6 +249,11 @@ class OutputConfig(Frozen):
     time: TimeConfig = TimeConfig()
     command: str = Field("", max_length=MAX_COMMAND, json_schema_extra={"readOnly": True})
     """The command that made the experiment, for its report. Filled in automatically."""
+    left_out: tuple[str, ...] = Field(
+        (), exclude_if=operator.not_, json_schema_extra={"readOnly": True}
+    )
+    """The figures and thresholds that do not fit the values of a form, each with the reason. Filled
+    in automatically."""
 
 
 class OrchestratorConfig(Frozen):

@@ -21,7 +21,7 @@ from quorumlab.tasks.report.files.result_folder import VERDICT
 FILE = VERDICT
 FIGURE = "regression.png"
 MAX_OF_OLD_VERDICT = 3
-MAX_BRIEF = 80
+MAX_BRIEF = 120
 SPEED_FOLDER = "speed"
 """Subfolder for the benchmark and any slowdown profile, in the workspace and in MLflow."""
 MOST_REPLICATES = 1_000
@@ -154,7 +154,9 @@ class Night(BaseModel, frozen=True):
         return " ".join(f"{sentence}." for sentence in sentences)
 
     def _reasons(self) -> list[str]:
-        """Say why the experiment has passed, or what is still open."""
+        """Say why the experiment has passed, or what is still open. A loss leaves the verdict settled."""
+        if self.worse:
+            return []
         if self.undecided:
             metrics = list(dict.fromkeys(each.rpartition(" of ")[0] for each in self.undecided))
             subject = f"{some(metrics)} {'are' if metrics[1:] else 'is'}"
@@ -162,7 +164,7 @@ class Night(BaseModel, frozen=True):
             if self.replicates_needed is not None and self.replicates_needed <= MOST_REPLICATES:
                 text += f"; about {self.replicates_needed:,} would tell"
             return [text]
-        if self.worse or not (self.changes or self.others):
+        if not (self.changes or self.others):
             return []
         if not self.others:
             return ["No result could be compared"]

@@ -188,7 +188,7 @@ def _verdict_fields(
     words = Names.of(after)
     fields |= _as_compared(ledger, changes, config, last.name)
     notes = [
-        *_advice_for_undecided(ledger, names, n_needed, still_held),
+        *(() if worse else _advice_for_undecided(ledger, names, n_needed, still_held)),
         *_where_losses_began(changes, still_held, last.name, name),
         *deletion_notes,
         *warnings,

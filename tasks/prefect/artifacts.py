@@ -61,11 +61,13 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
     counts = outcome.counts
     warnings = outcome.warnings[:MAX_SENTENCES]
     count = f"{counts['finished']} of {counts['planned']} runs finished, {counts['reused']} reused"
-    headline = count
-    if (answer := outcome.answer) is not None:
-        lines = [*(f"- {text}" for text in answer.texts), *(f"Warning: {t}" for t in warnings)]
+    failures = failures_of(outcome.results.records)
+    answer = outcome.answer
+    texts = [*failures, *(answer.texts if answer else ())]
+    headline = for_markdown(next(iter(texts), count))
+    if answer is not None:
+        lines = [*(f"- {text}" for text in texts), *(f"Warning: {t}" for t in warnings)]
         log.info("%s", "\n".join([answer.heading, *lines]))
-        headline = for_markdown(next(iter(answer.texts), count))
         best = findings_in_markdown(outcome.conclusion, figure=inline_figure(outcome))
         keep_for_programs("best", best, f"{name}: {headline}")
     findings_markdown = findings_in_markdown(
@@ -76,14 +78,20 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
         keep_for_programs("warnings", text, f"{name}: warnings about the results")
     if outcome.effort.executor:
         count += f". Simulated by {outcome.effort.executor}"
-    parts = [f"# {name}", f"{count}.", findings_markdown, *_further_figures(outcome)]
+    parts = [
+        f"# {name}",
+        f"{count}.",
+        _link_line(links or {}),
+        *_failures(failures),
+        findings_markdown,
+        *map(for_markdown, outcome.missing_figures),
+        *_further_figures(outcome),
+    ]
     if lost := [
         record for record in whole_runs(outcome.results.records) if record.state != "finished"
     ]:
         text = "\n".join(["# Runs without a result", *_problems(lost[:MAX_PROBLEMS])])
         keep_for_programs("problems", text, "Runs that did not finish")
-        parts += _failures(outcome.results.records)
-    parts.insert(2, _link_line(links or {}))
     parts.append(f"The report is `experiments/{name}/report.html` in the workspace.")
     keep_for_programs("summary", "\n\n".join(filter(None, parts)))
     for key, title, rows in _for_programs(outcome.conclusion):
@@ -118,10 +126,11 @@ def show_stop(session: Session, log: Log) -> None:
     first = next((each for each in so_far.figures().drawn.values() if each.contents), Drawn())
     picture = first.contents.get(".png", b"")
     address = _data_url(picture) if isinstance(picture, bytes) else ""
+    parts += _failures(failures_of(so_far.results.records))
     parts.append(
         findings_in_markdown(found, "## Provisional: {}", address, as_plain(first.caption))
     )
-    parts += [*_failures(so_far.results.records), *_tables(found, so_far.results.records)]
+    parts += _tables(found, so_far.results.records)
     headline = for_markdown(next(iter(found.answer.texts), kept))
     show_answer("\n\n".join(filter(None, parts)), f"**Provisional answer:** {headline}")
 
@@ -130,8 +139,8 @@ def _link_line(links: Mapping[str, str]) -> str:
     return " · ".join(f"[{title}]({url})" for title, url in links.items() if title != IN_PREFECT)
 
 
-def _failures(records: Sequence[RunRecord]) -> list[str]:
-    lines = [f"- {for_markdown(text)}" for text in failures_of(records)]
+def _failures(causes: Sequence[str]) -> list[str]:
+    lines = [f"- {for_markdown(text)}" for text in causes]
     return ["## Runs without a result", "\n".join(lines)] if lines else []
 
 

@@ -27,6 +27,7 @@ from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
+from quorumlab.sim_core.answers.of_study import LEFT_OUT
 from quorumlab.sim_core.answers.point_tables import are_numbered, settings_of, with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.figures.charts.browser import vega_script
@@ -41,6 +42,7 @@ from quorumlab.sim_core.settings.figures import as_yaml
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.doubts import UNFINISHED
+from quorumlab.sim_core.text.messages import counted, joined
 from quorumlab.tasks.report.drawing.study_figures import Picture
 from quorumlab.tasks.report.methods import Methods, methods_of
 from quorumlab.tasks.report.origin import Origin, origin_of
@@ -72,6 +74,8 @@ class ReportData:
     """For a scheduled experiment, the HTML that leads its page (`history/night_pages.py`)."""
     notes: Sequence[str] = ()
     """What this page leaves out."""
+    missing_figures: Sequence[str] = ()
+    """For each figure that could not be drawn, its name and the reason."""
 
     @cached_property
     def names(self) -> Names:
@@ -171,7 +175,12 @@ def report_page(subject: ReportData, pictures: Sequence[Picture]) -> str:
         if report
         else {},
         explanations=[*(explanations(report) if report else ()), *findings.footnotes],
-        gaps=_gaps(subject),
+        gaps=[
+            *_gaps(subject),
+            *(str(doubt) for doubt in findings.warnings if doubt.code == LEFT_OUT),
+            *subject.missing_figures,
+        ],
+        rows_of_a_run=_rows_of_a_run(subject),
         min_mean=MIN_MEAN,
         power=POWER,
         version=version("quorumlab"),
@@ -195,6 +204,21 @@ def figure_page(drawing: Drawing) -> str:
 
 def _read_asset(name: str) -> str:
     return (FOLDER / name).read_text("utf-8")
+
+
+def _rows_of_a_run(subject: ReportData) -> str:
+    """Return words such as `3 values of tries`, if `within` has split each run into rows."""
+    rows = [(record, record.whole) for record in subject.records if record.whole]
+    if not rows:
+        return ""
+    counts = Counter((whole.label, whole.number) for _, whole in rows).values()
+    columns = dict.fromkeys(
+        key for row, whole in rows for key in row.point if key not in whole.point
+    )
+    noun = "combination" if len(columns) > 1 else "value"
+    fewest = f"{min(counts):,} to " if min(counts) < max(counts) else ""
+    names = joined(subject.names.factor(key) for key in columns)
+    return f"{fewest}{counted(max(counts), noun)} of {names}"
 
 
 def _gaps(subject: ReportData) -> list[str]:

@@ -63,7 +63,8 @@ class SoFar:
         if not config.named_figures:
             return draw_defaults(self.findings, source, project, "so far", [".png"])
         drawn = dict(draw_descriptions(config, source, project, "so far", [".png"]))
-        notes = [f"figures.{name}: {text}" for name in drawn for text in drawn[name].warnings]
+        shown = [name for name in drawn if drawn[name].contents]
+        notes = [f"figures.{name}: {text}" for name in shown for text in drawn[name].warnings]
         drawn |= {name: self._stored(name) for name in config.figure_functions}
         if later := [name for name in config.figure_functions if not drawn[name].contents]:
             notes.append(
@@ -78,7 +79,9 @@ class SoFar:
             verdict: For a scheduled experiment, the HTML that leads the page.
         """
         figures = self.figures()
-        subject = replace(self.subject, notes=figures.warnings, verdict=verdict)
+        subject = replace(
+            self.subject, notes=figures.warnings, missing_figures=figures.missing, verdict=verdict
+        )
         return report_page(subject, figures.pictures)
 
     @property

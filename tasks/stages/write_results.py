@@ -34,10 +34,22 @@ from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS, project_of
-from quorumlab.tasks.report.drawing.study_figures import Picture, draw_defaults, draw_figures
+from quorumlab.tasks.report.drawing.study_figures import (
+    Picture,
+    StudyFigures,
+    draw_defaults,
+    draw_figures,
+    has_figures,
+)
 from quorumlab.tasks.report.files.generated import STEPS, GeneratedFiles
 from quorumlab.tasks.report.files.json_files import reading_json, write_json
-from quorumlab.tasks.report.files.result_folder import PAGE, SPREADSHEET, VERDICT, ResultFolder
+from quorumlab.tasks.report.files.result_folder import (
+    PAGE,
+    PLOTS,
+    SPREADSHEET,
+    VERDICT,
+    ResultFolder,
+)
 from quorumlab.tasks.report.page import report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.session import Session
@@ -46,7 +58,7 @@ from quorumlab.tasks.validation.files import write_validation
 SUMMARY = "summary.json"
 RUNS = "runs.parquet"
 NOT_IN_LARGE_TABLES = ("figures", "titles", "output", "tracking", "orchestrator", "executor")
-EDITION = 5
+EDITION = 6
 """Raise this number after you correct what the files show. A repeated command then writes them again."""
 
 
@@ -75,7 +87,8 @@ def write_results(
         has_other_runs = _has_other_runs(session.folder, outcome)
         if has_other_runs:
             _withdraw_earlier_result(session)
-        if session.config.output.tables or has_other_runs:
+        # Without tables, points are not compared, which says nothing against an earlier comparison.
+        if session.config.output.tables or has_other_runs or not outcome.conclusion.is_sample:
             _withdraw_outdated_findings(session.folder, outcome.conclusion.documents)
         # A function may read any file, so only calling it shows whether its figure is current.
         has_functions = bool(session.config.figure_functions and session.config.output.plots)
@@ -215,6 +228,8 @@ def make_files(session: Session, outcome: Outcome, kept: Sequence[Path] = ()) ->
     files = _write_tables(session, outcome) if config.output.tables else []
     if config.output.tables:
         files += kept or [_write_steps(session, outcome)]
+    if has_figures(session.folder) and not (config.output.plots and config.output.tables):
+        files += _withdraw_figures(session)
     if not config.output.tables and not config.output.plots:
         return files
     subject = report_data(
@@ -230,7 +245,9 @@ def make_files(session: Session, outcome: Outcome, kept: Sequence[Path] = ()) ->
     if config.output.tables and not kept:
         files += _write_data_sets(session, outcome)
     if config.output.plots:
-        pictures, plots = _write_figures(session, outcome, made_by)
+        figures, plots = _write_figures(session, outcome, made_by)
+        pictures = figures.pictures
+        subject = replace(subject, missing_figures=figures.missing)
         files += plots
     if config.output.tables:
         page = session.folder / PAGE
@@ -241,10 +258,19 @@ def make_files(session: Session, outcome: Outcome, kept: Sequence[Path] = ()) ->
     return files
 
 
+def _withdraw_figures(session: Session) -> list[Path]:
+    """Remove what shows earlier figures and is not written again. Return the files that say so."""
+    ResultFolder(session.folder).withdraw([PAGE])
+    write_captions((), "", session.folder)
+    return (
+        [] if session.config.output.plots else StudyFigures({}, []).replace_earlier(session.folder)
+    )
+
+
 def _write_figures(
     session: Session, outcome: Outcome, origin: str
-) -> tuple[list[Picture], list[Path]]:
-    """Write the figures that the study names, or else the default ones. Return their pictures and their files."""
+) -> tuple[StudyFigures, list[Path]]:
+    """Write the figures that the study names, or else the default ones. Return them and their files."""
     config = session.config
     steps_of = steps_source(session)
     source = source_of(outcome.conclusion, outcome.results, session.ledger, config, steps_of)
@@ -255,12 +281,10 @@ def _write_figures(
         figures = draw_defaults(outcome.conclusion, source, project_of(config, workspace), origin)
     for warning in figures.warnings:
         session.warn(warning)
-    outdated = [*figures.files_of_failed, *figures.files_it_replaces(session.folder)]
-    ResultFolder(session.folder).withdraw([f"plots/{name}" for name in outdated])
-    files = [*figures.write(session.folder / "plots"), figures.write_record(session.folder)]
+    files = figures.replace_earlier(session.folder)
     if figures.files_of_failed:  # a missing file keeps the others from passing for complete
-        files.append(session.folder / "plots" / figures.files_of_failed[0])
-    return figures.pictures, files
+        files.append(session.folder / PLOTS / figures.files_of_failed[0])
+    return figures, files
 
 
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:

@@ -144,6 +144,14 @@ def read_draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doub
     """Return the draws from a file or a calibration, together with any calibration warnings."""
     file = project_folder() / Path(name).expanduser()
     owner, fit = _source_calibration(name, workspace)
+    from quorumlab.sim_core.methods.calibration.wording import ANALYSIS, POSTERIOR
+
+    calibration = fit.analyses.get(ANALYSIS) if fit else None
+    if calibration and calibration.refusal:
+        raise ConfigurationError(
+            f"the calibration {owner} withholds its posterior, because {calibration.refusal}",
+            key=place,
+        )
     if file.is_file():
         return cells_of_setting(place, file), inherited_warnings(fit, owner) if fit else []
     if fit is None or fit.draws is None:
@@ -152,8 +160,6 @@ def read_draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doub
             key=place,
         )
     with TemporaryFolder() as temporary:
-        from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
-
         # Read the draws like any other table, so that the values get the same types.
         file = Path(temporary, POSTERIOR)
         file.write_text("".join(csv_lines(fit.draws)), "utf-8", newline="")

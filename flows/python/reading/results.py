@@ -312,28 +312,37 @@ class Results(RunData, ResultCharts):
 
     @property
     def posterior(self) -> pd.DataFrame:
-        """Equally weighted draws from a calibration's posterior, one column per fitted setting."""
+        """Equally weighted draws from a calibration's posterior, one column per fitted setting.
+
+        Raises:
+            UserError: the calibration's diagnostics show that the draws are unreliable.
+        """
         import pandas as pd
 
         return pd.DataFrame(self._fit().posterior)
 
     @property
     def estimates(self) -> pd.DataFrame:
-        """The mean, standard deviation, median and 95 % interval of each calibrated setting."""
+        """The mean, standard deviation, median and 95 % interval of each calibrated setting.
+
+        A value is NaN if the calibration withholds it. `warnings` then says why.
+        """
         import pandas as pd
 
-        return pd.DataFrame(self._fit().estimates).set_index("key")
+        numbers = dict.fromkeys(("mean", "sd", "median", "low", "high"), float)
+        return pd.DataFrame(self._fit().estimates).astype(numbers).set_index("key")
 
     @property
     def predictions(self) -> pd.DataFrame:
         """The predictions of a calibration.
 
         There is a row for each observation, with percentiles of the values that new runs of the
-        fitted model predict.
+        fitted model predict. A percentile is NaN if the calibration withholds it.
         """
         import pandas as pd
 
-        return pd.DataFrame(self._fit().predictions)
+        table = pd.DataFrame(self._fit().predictions)
+        return table.astype(dict.fromkeys(table.filter(regex=r"^p\d").columns, float))
 
     def _fit(self) -> Calibration:
         fit: Calibration = self._analysis("calibration", "a finished calibration")

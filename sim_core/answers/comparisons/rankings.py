@@ -22,7 +22,9 @@ from quorumlab.sim_core.inference.ranking import Decision, Ending, Ranking, Stan
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 from quorumlab.sim_core.text.formatting import (
+    ROUNDING,
     apart,
+    digits_of,
     first_few,
     percent,
     with_margin,
@@ -144,9 +146,27 @@ def _over_draws(ranking: Ranking, names: Names) -> Claim:
 
 def mean_texts(ranking: Ranking) -> dict[str, str]:
     """Return the mean of each point, with the digits that tell it from the others."""
-    texts = apart([standing.mean for standing in ranking.standings])
-    pairs = zip(ranking.standings, texts, strict=True)
-    return {each.label: with_margin(each.mean, each.margin) or text for each, text in pairs}
+    standings = ranking.standings
+    pairs = zip(standings, apart([each.mean for each in standings]), strict=True)
+    texts = {each.label: with_margin(each.mean, each.margin) or text for each, text in pairs}
+    leader = standings[0]
+    shown = {label: text.partition(" ± ") for label, text in texts.items()}
+    hidden = [
+        abs(each.mean - leader.mean)
+        for each in standings[1:]
+        if shown[each.label][0] == shown[leader.label][0] and _shows_a_difference(each, leader)
+    ]
+    if not hidden:
+        return texts
+    digits = digits_of(min(hidden))
+    return {e.label: f"{e.mean:,.{digits}f}{''.join(shown[e.label][1:])}" for e in standings}
+
+
+def _shows_a_difference(standing: Standing, leader: Standing) -> bool:
+    """Return whether a mean differs from the leader's within the digits of their difference."""
+    margin = standing.margin_behind or ((standing.high or 0.0) - (standing.low or 0.0)) / 2
+    gap = standing.mean - leader.mean
+    return round(gap, digits_of(margin or abs(gap))) != 0 and abs(gap) > ROUNDING * abs(leader.mean)
 
 
 def status_texts(ranking: Ranking) -> dict[str, str]:

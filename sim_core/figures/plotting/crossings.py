@@ -10,6 +10,7 @@ import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.patheffects import withStroke
+from matplotlib.transforms import offset_copy
 
 from quorumlab.sim_core.figures.plotting.looks import NEUTRAL, Looks
 from quorumlab.sim_core.figures.tables.table import CrossingMark, FigureTable
@@ -17,6 +18,8 @@ from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.results.events import Values
 
 LABEL = "_crossing"
+LANE_POINTS = 6.0
+ALL_LANES_POINTS = 48.0
 DIAMOND: dict[str, Any] = {"marker": "D", "markersize": 3.5, "markeredgewidth": 0.8, "zorder": 4}
 DOTTED: dict[str, Any] = {"color": NEUTRAL, "linewidth": 0.6, "linestyle": ":", "label": LABEL}
 
@@ -29,17 +32,39 @@ def mark_crossings(axes: Axes, looks: Looks, rows: pd.DataFrame, places: Values)
     marks = _in_panel(table, rows)
     for level in {mark.level for mark in marks if mark.level is not None}:
         axes.axhline(level, zorder=1, **DOTTED)
-    for mark in marks:
-        value, low, high = _placed(mark, factor, places)
+    placed = [_placed(mark, factor, places) for mark in marks]
+    for mark, (value, low, high), shift in zip(marks, placed, _shifts(marks, placed), strict=True):
         if mark.level is None:
             axes.axvspan(low, high, color=NEUTRAL, alpha=0.2, linewidth=0, zorder=0, label=LABEL)
             axes.axvline(value, **DOTTED)
             continue
         own = rows[(rows["cell"] == mark.cell) & (rows["entry"] == mark.entry)]
         colour = looks.of(looks.colour_of(own)[0], mark.entry).color
-        style = {"color": colour, "label": LABEL}
+        moved = offset_copy(axes.transData, axes.get_figure(root=True), y=shift, units="points")
+        style = {"color": colour, "label": LABEL, "transform": moved if shift else axes.transData}
         axes.plot([low, high], [mark.level] * 2, "|-", markersize=5, linewidth=1.0, **style)
         axes.plot(value, mark.level, linestyle="", markerfacecolor="white", **DIAMOND, **style)
+
+
+def _shifts(marks: Sequence[CrossingMark], placed: Sequence[Values]) -> list[float]:
+    """Return how many points each mark moves up from its level, so that no interval covers another.
+
+    Intervals that overlap or touch form a group, whose members get lanes around the level.
+    """
+    groups: list[list[int]] = []
+    at_levels = [k for k, mark in enumerate(marks) if mark.level is not None]
+    for k in sorted(at_levels, key=lambda k: (marks[k].level, min(placed[k]))):
+        last = groups[-1] if groups else []
+        if any(marks[j].level == marks[k].level and min(placed[k]) <= max(placed[j]) for j in last):
+            last.append(k)
+        else:
+            groups.append([k])
+    shifts = [0.0] * len(marks)
+    for group in groups:
+        gap = min(LANE_POINTS, ALL_LANES_POINTS / len(group))
+        for lane, k in enumerate(sorted(group)):
+            shifts[k] = gap * ((len(group) - 1) / 2 - lane)
+    return shifts
 
 
 def draw_boundary(axes: Axes, table: FigureTable, rows: pd.DataFrame, x: Values, y: Values) -> None:

@@ -11,11 +11,12 @@ from scipy.special import ndtr
 from scipy.stats import rankdata
 
 from quorumlab.sim_core.methods.calibration import approximate
-from quorumlab.sim_core.methods.calibration.findings import short
+from quorumlab.sim_core.methods.calibration.findings import FEW_DRAWS, NARROW_NOISE, short
 from quorumlab.sim_core.methods.calibration.fit import Fit, values_of
-from quorumlab.sim_core.methods.calibration.noise import NoiseModel
+from quorumlab.sim_core.methods.calibration.noise import FEWEST_FOR_SPREAD, MetricNoise, NoiseModel
 from quorumlab.sim_core.methods.calibration.sampler import FEWEST_DRAWS, Posterior
 from quorumlab.sim_core.methods.calibration.weights import Array, Indices, have_values
+from quorumlab.sim_core.settings.calibrate import EVERY_METRIC
 from quorumlab.sim_core.settings.factors import Factor
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.formatting import percent, plain, some
@@ -32,12 +33,15 @@ LITTLE_LEARNT = 0.8
 TOO_WIDE = 1.8
 FEWEST_FRESH_RUNS = 50
 
+ENOUGH_RUNS = 2_000
+"""The fewest runs to recommend. Twice a small number often leaves the intervals far too wide."""
 MORE_SPREAD = {
-    "poisson": "calibrate.noise=negative_binomial",
-    "binomial": "calibrate.noise=negative_binomial on a series of expected counts",
-    "normal": "a larger sd, or leave sd out so that it is fitted",
-    "negative_binomial": "a larger dispersion",
+    "poisson": "negative_binomial",
+    "binomial": "negative_binomial",
+    "normal": "normal",
+    "negative_binomial": "{kind: negative_binomial, dispersion: {low: 0.01, high: 100, log: true}}",
 }
+"""For each kind of noise, the one that fits its spread to the data."""
 
 
 def _groups(metrics: Sequence[str]) -> list[Indices]:
@@ -80,7 +84,7 @@ def misfits(fit: Fit, predicted: Array) -> Iterator[Doubt]:
             when = "" if data[worst].time is None else f" at {fit.data.time} {data[worst].time:g}"
             how = (
                 f"{data[worst].name}{when} is {plain(data[worst].value)}, but it predicts "
-                f"{plain(low[worst])} to {plain(high[worst])}"
+                f"about {plain(float(np.median(predicted[:, worst])))}"
             )
         elif is_series and together[0] > 0.5 and is_rare(together):
             how = f"{names[0]} stays above or below it for longer than chance explains"
@@ -97,35 +101,56 @@ def narrow_noise(fit: Fit, noise: NoiseModel, rng: np.random.Generator) -> Itera
     values = np.concatenate(fit.simulated)[posterior.runs[:2_000]]
     real = np.empty_like(values)
     imagined = np.empty_like(values)
-    kinds = {}
+    parts = {part.metric: part for part in noise.parts}
     for part in noise.parts:
         own = values[:, part.columns]
         spread = noise.spread(part, points)
         real[:, part.columns] = part.residuals(part.observed, own, spread)
         imagined[:, part.columns] = part.residuals(part.draw(own, spread, rng), own, spread)
-        kinds[part.metric] = part.kind
     for places in _groups([each.metric for each in data]):
         scatter = posterior.power * (np.clip(real[:, places], -1e9, 1e9) ** 2).mean(axis=1)
         times = float(np.sqrt(np.median(scatter)))
         if times > 1.25 and np.mean((imagined[:, places] ** 2).mean(axis=1) >= scatter) < RARE:
             names = list(dict.fromkeys(data[place].metric for place in places))
-            kind = kinds[names[0]]
+            part = parts[names[0]]
             yield Doubt(
-                "narrow-noise",
-                f"the noise model is too narrow, and so are the intervals: {some(names)} scatters "
-                f"{times:,.1f} times as much as {kind} noise allows",
+                NARROW_NOISE,
+                f"the noise model is too narrow: {some(names)} scatters {times:,.1f} times as much "
+                f"as {part.kind} noise allows",
                 tuple(names),
-                f"Use {MORE_SPREAD[kind]}",
+                _wider_noise(fit, part, names),
             )
+
+
+def _wider_noise(fit: Fit, part: MetricNoise, names: Sequence[str]) -> str:
+    """Return the advice for metrics whose noise, which is like that of `part`, is too narrow."""
+    settings = fit.settings.noise or {}
+    own = settings.get(part.metric, settings.get(EVERY_METRIC))
+    if part.kind == "normal" and part.prior is not None and (own is None or own.spread is None):
+        return "Its sd is fitted already, so check the model, its fixed parameters and the priors"
+    if part.kind == "normal" and len(part.observed) < FEWEST_FOR_SPREAD:
+        return "Check the model, its fixed parameters and the priors, or else give it a larger sd"
+    first = ""
+    if part.kind == "binomial":
+        first = "Let the model report the expected count in place of the share. "
+    elif part.kind == "normal" and any(o.sd for o in fit.data.observations if o.metric in names):
+        first = "Remove its sd from the data, so that it can be fitted. "
+    change = f"'calibrate.noise={MORE_SPREAD[part.kind]}'"
+    if len(settings) > 1:
+        change = f"{MORE_SPREAD[part.kind]} for {some(names)} in calibrate.noise"
+    return (
+        f"{first}Calibrate with {change}, under a new experiment.name. If the figure `fit` does not "
+        "follow the data, check the model and the priors first"
+    )
 
 
 def few_draws(fit: Fit) -> Iterator[Doubt]:
     """Yield a doubt if the runs were too few for the data."""
     posterior = fit.posterior
-    more = f"To continue, set calibrate.runs={2 * fit.settings.runs}"
+    more = f"To continue, set calibrate.runs={max(ENOUGH_RUNS, 2 * fit.settings.runs)}"
     if posterior.effective_draws < 0.9 * FEWEST_DRAWS:
         text = f"the posterior rests on few effective draws ({posterior.effective_draws:.0f})"
-        yield Doubt("few-draws", text, advice=more)
+        yield Doubt(FEW_DRAWS, text, advice=more)
     elif posterior.power < 1:
         yield Doubt(
             "tempered",

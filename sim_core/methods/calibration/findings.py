@@ -6,9 +6,16 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from quorumlab.sim_core.errors import UserError, as_sentence
 from quorumlab.sim_core.settings.factors import Factor
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.formatting import digits_of, percent, plain, some
+
+NARROW_NOISE = "narrow-noise"
+FEW_DRAWS = "few-draws"
+UNRELIABLE = (NARROW_NOISE, FEW_DRAWS)
+"""The codes of the warnings with which a calibration withholds its intervals and its draws."""
+WITHHELD = "withheld"
 
 
 def short(key: str) -> str:
@@ -18,7 +25,7 @@ def short(key: str) -> str:
 
 @dataclass(frozen=True)
 class Estimate:
-    """The posterior of one parameter. Only numbers have a mean and an interval."""
+    """The posterior of one parameter. Only numbers have a mean and an interval, unless withheld."""
 
     key: str
     is_noise: bool
@@ -50,6 +57,8 @@ def spread_in_words(estimate: Estimate) -> str:
     """Return the interval of a parameter, or the chances of its likeliest values."""
     if form := _number_format(estimate):
         return f"{estimate.low:{form}} to {estimate.high:{form}}"
+    if not estimate.shares:
+        return WITHHELD
     likeliest = sorted(estimate.shares.items(), key=lambda each: -each[1])
     chances = ", ".join(f"{value}: {percent(share)}" for value, share in likeliest[:4])
     if rest := [share for _, share in likeliest[4:]]:
@@ -57,10 +66,10 @@ def spread_in_words(estimate: Estimate) -> str:
     return f"chances of {chances}"
 
 
-def prior_in_words(estimate: Estimate) -> str:
+def prior_in_words(estimate: Estimate, prior: Factor) -> str:
     """Return the range of a parameter's prior, or the number of its values."""
-    if _number_format(estimate) is None:
-        return f"{len(estimate.shares)} values"
+    if isinstance(prior, list):
+        return f"{len(prior)} values"
     return f"{plain(estimate.prior_low)} to {plain(estimate.prior_high)}"
 
 
@@ -80,11 +89,18 @@ class Prediction:
     step: int | None
     time: float | None
     observed: float
-    p2_5: float
-    p25: float
+    p2_5: float | None
+    p25: float | None
     p50: float
-    p75: float
-    p97_5: float
+    p75: float | None
+    p97_5: float | None
+
+    @property
+    def is_within_band(self) -> bool:
+        """Whether the observation lies within the 95 % band, if that is not withheld."""
+        if self.p2_5 is None or self.p97_5 is None:
+            return False
+        return self.p2_5 <= self.observed <= self.p97_5
 
 
 @dataclass(frozen=True)
@@ -120,13 +136,29 @@ class Calibration:
     warnings: tuple[Doubt, ...]
     priors: Mapping[str, Factor] = field(repr=False)
     draws: Mapping[str, Sequence[Any]] = field(repr=False)
-    """Equally weighted values of each parameter and fitted spread."""
+    """Equally weighted values of each parameter and fitted spread. Empty without `has_intervals`."""
     n_failed: int = 0
     """Runs that raised an error, or gave no finite value for an observation."""
 
     @property
+    def has_intervals(self) -> bool:
+        """Whether the diagnostics let the spread of the posterior be shown and used."""
+        return not self.refusal
+
+    @property
+    def refusal(self) -> str:
+        """Why the intervals and the draws are withheld, and what to do. Empty if they are not."""
+        return " ".join(as_sentence(str(w)) for w in self.warnings if w.code in UNRELIABLE)
+
+    @property
     def posterior(self) -> dict[str, Sequence[Any]]:
-        """The columns of `posterior.csv`."""
+        """The columns of `posterior.csv`.
+
+        Raises:
+            UserError: they are withheld.
+        """
+        if self.refusal:
+            raise UserError(f"the posterior is withheld, because {self.refusal}")
         return {each.key: self.draws[each.key] for each in self.estimates if not each.is_noise}
 
     @property
@@ -137,6 +169,13 @@ class Calibration:
     @property
     def statements(self) -> list[str]:
         """The answer: a sentence for each parameter, and one on the fit."""
+        if not self.has_intervals:
+            known = [e for e in self.estimates if e.mean is not None and not e.is_noise]
+            withheld = "intervals" if known else "estimates, their intervals"
+            return [
+                f"the {withheld} and the posterior are withheld, because they would be unreliable",
+                *(f"{name_of(each)} is roughly {mean_in_words(each)}" for each in known),
+            ]
         found = [
             f"{name_of(each)} has {spread_in_words(each)}"
             if each.shares
@@ -149,7 +188,7 @@ class Calibration:
     @property
     def coverage(self) -> str:
         """How many observations the fresh runs meet."""
-        n = sum(each.p2_5 <= each.observed <= each.p97_5 for each in self.predictions)
+        n = sum(each.is_within_band for each in self.predictions)
         return (
             f"{n:,} of {len(self.predictions):,} observations lie within the 95 % band that "
             f"{self.n_fresh_runs} fresh runs predict"
@@ -166,10 +205,8 @@ class Calibration:
             if self.noise
             else "the model's own randomness as the only noise (approximate Bayesian computation)"
         )
-        return (
-            f"Fitted with {how}, from {self.n_runs:,} runs. "
-            f"The result is as precise as {self.effective_draws:,.0f} independent draws."
-        )
+        precision = f" The result is as precise as {self.effective_draws:,.0f} independent draws."
+        return f"Fitted with {how}, from {self.n_runs:,} runs.{precision * self.has_intervals}"
 
     def to_json(self) -> dict[str, Any]:
         """Return the content of `calibration.json`."""

@@ -36,7 +36,8 @@ MAX_PARAMETERS = 16
 MAX_PAIRS = 6
 MAX_DOTS = 600
 N_BINS = 30
-BANDS = (("p2_5", "p97_5", 0.18), ("p25", "p75", 0.3))
+Bands = Sequence[tuple[str, str, float]]
+BANDS: Bands = (("p2_5", "p97_5", 0.18), ("p25", "p75", 0.3))
 """The columns of each band's ends, and its opacity."""
 LOOKS: dict[str, dict[str, Any]] = {
     "prior": {"color": PALE},
@@ -48,6 +49,8 @@ def calibration_pictures(found: Calibration, source: Source) -> Iterator[OwnPict
     """Yield the pictures. The first shows how well the model fits."""
     if found.predictions:
         yield _fit(found, source.words)
+    if not found.has_intervals:
+        return
     yield _posteriors(found, source.words)
     numbers = [each.key for each in found.estimates if each.sd and not each.is_noise]
     if len(numbers) > 1:
@@ -57,6 +60,7 @@ def calibration_pictures(found: Calibration, source: Source) -> Iterator[OwnPict
 def _fit(found: Calibration, titles: Words) -> OwnPicture:
     """Return a panel for each series and for each single value, since they need not share a unit."""
     table = pd.DataFrame(map(asdict, found.predictions))
+    bands = BANDS if found.has_intervals else ()
     targets = [own for _, own in table.groupby("metric", sort=False)]
     shown = targets[:MAX_TARGETS]
     are_series = [len(own) > 1 and own["step"].notna().all() for own in shown]
@@ -67,34 +71,32 @@ def _fit(found: Calibration, titles: Words) -> OwnPicture:
         for axes, own, is_series in zip(all_axes, shown, are_series, strict=True):
             name = words(titles.result(own["metric"].iloc[0]))
             if is_series:
-                _draw_series(axes, own.sort_values("time"))
+                _draw_series(axes, own.sort_values("time"), bands)
                 axes.set(xlabel=words(titles.time(found.time)), ylabel=name)
             else:
-                _draw_values(axes, own)
+                _draw_values(axes, own, bands)
                 axes.set_xlabel(name)
         return figure
 
-    caption = (
-        "Data and fit. The dots are the data. Blue shows the median, and the central 50 % and 95 % "
-        "of what fresh runs predict."
-    )
+    marks = "the median, and the central 50 % and 95 %" if bands else "the median"
+    caption = f"Data and fit. The dots are the data. Blue shows {marks} of what fresh runs predict."
     if len(shown) < len(targets):
         caption += f" The first {len(shown)} of {len(targets)} results are shown."
     return OwnPicture("fit", caption, pd.concat(shown), draw)
 
 
-def _draw_series(axes: Axes, table: pd.DataFrame) -> None:
+def _draw_series(axes: Axes, table: pd.DataFrame, bands: Bands) -> None:
     times = table["time"]
-    for low, high, alpha in BANDS:
+    for low, high, alpha in bands:
         ends = drawable(table[low]), drawable(table[high])
         axes.fill_between(times, *ends, color=MAIN, alpha=alpha, linewidth=0)
     axes.plot(times, drawable(table["p50"]), color=MAIN)
     axes.plot(times, table["observed"], "o", color="black", ms=3 if len(table) < 60 else 1.5)
 
 
-def _draw_values(axes: Axes, table: pd.DataFrame) -> None:
+def _draw_values(axes: Axes, table: pd.DataFrame, bands: Bands) -> None:
     rows = np.arange(len(table))
-    for low, high, alpha in BANDS:
+    for low, high, alpha in bands:
         left = drawable(table[low])
         axes.barh(rows, drawable(table[high]) - left, 0.6, left, color=MAIN, alpha=alpha)
     axes.vlines(drawable(table["p50"]), rows - 0.3, rows + 0.3, color=MAIN)

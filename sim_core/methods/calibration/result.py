@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import islice
 from typing import Any
 
@@ -12,6 +13,7 @@ from threadpoolctl import threadpool_limits
 
 from quorumlab.sim_core.methods.calibration import doubts
 from quorumlab.sim_core.methods.calibration.findings import (
+    FEW_DRAWS,
     Calibration,
     Estimate,
     Prediction,
@@ -56,7 +58,7 @@ def calibration_of(
             *doubts.about_parameters(fit.settings.factors, posterior),
             *_failures(fit, has_failed, errors),
         ]
-    return Calibration(
+    found = Calibration(
         source=str(fit.settings.data),
         reading=fit.data.account,
         time=fit.data.time,
@@ -75,6 +77,27 @@ def calibration_of(
         priors=fit.priors,
         draws=values,
         n_failed=int(has_failed.sum()),
+    )
+    return found if found.has_intervals else _without_intervals(found)
+
+
+def _without_intervals(found: Calibration) -> Calibration:
+    """Return a result without anything that depends on the spread of its draws, so no output can show it.
+
+    Too narrow a noise model leaves the centre of the posterior where it belongs, but too few draws do not.
+    """
+    has_centre = all(each.code != FEW_DRAWS for each in found.warnings)
+    estimates = []
+    for each in found.estimates:
+        spread = {"shares": {}, "sd": None, "low": None, "high": None}
+        centre = {} if has_centre and not each.shares else {"mean": None, "median": None}
+        estimates.append(replace(each, **spread, **centre))
+    bands = dict.fromkeys(("p2_5", "p25", "p75", "p97_5"))
+    return replace(
+        found,
+        estimates=tuple(estimates),
+        predictions=tuple(replace(each, **bands) for each in found.predictions if has_centre),
+        draws={},
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.answers.findings import Findings, NextStep
@@ -11,8 +12,10 @@ from quorumlab.sim_core.answers.pictures.forms import DefaultFigure
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
 from quorumlab.sim_core.methods.calibration.findings import (
+    WITHHELD,
     Calibration,
     Estimate,
+    Prediction,
     RoundProgress,
     mean_in_words,
     name_of,
@@ -30,6 +33,7 @@ from quorumlab.sim_core.text.messages import joined
 if TYPE_CHECKING:  # it is slow to import
     from quorumlab.sim_core.figures.tables.source import Source
 
+ANALYSIS = "calibration"
 CALIBRATION = "calibration.json"
 POSTERIOR = "posterior.csv"
 BOUNDS = ("_ci_low", "_ci_high")
@@ -46,26 +50,29 @@ def findings_of_fit(fit: Calibration, name: str, config: ExperimentConfig) -> Fi
 
     keys = mlflow_keys([short(each.key) for each in fit.estimates], BOUNDS)
     answer = Answer(fit.heading, tuple(map(Statement, fit.statements)), (fit.method,))
-    n_fitted = len(fit.posterior)
-    return Findings(
+    found = Findings(
         answer,
         warnings=fit.warnings,
         tables=lambda names: list(_tables(fit, names)),
         figures=figures,
         methods=list(_methods(fit, config)),
-        documents={
-            POSTERIOR: "".join(csv_lines(fit.posterior)),
-            CALIBRATION: {"experiment": name, **fit.to_json()},
-        },
+        documents={POSTERIOR: None, CALIBRATION: {"experiment": name, **fit.to_json()}},
         metrics=_estimates(fit, keys) | {"round/effective_draws": fit.effective_draws},
         metrics_by_round=[_round_metrics(each, keys) for each in fit.rounds],
+        analyses={ANALYSIS: fit},
+        footnotes=[f"{fit.source}: {fit.reading}."],
+    )
+    if not fit.has_intervals:
+        return replace(found, short_answer=answer.statements[: 1 + MAX_IN_HEADLINE])
+    n_fitted = len(fit.posterior)
+    return replace(
+        found,
+        documents={**found.documents, POSTERIOR: "".join(csv_lines(fit.posterior))},
         draws=fit.posterior,
-        analyses={"calibration": fit},
         short_answer=(
             *answer.statements[: min(n_fitted, MAX_IN_HEADLINE)],
             *answer.statements[n_fitted:],
         ),
-        footnotes=[f"{fit.source}: {fit.reading}."],
         main_files={"posterior": POSTERIOR},
         next_steps=[NextStep(f"next: run your scenarios with uncertainty.table={name}")],
     )
@@ -98,20 +105,31 @@ def _tables(fit: Calibration, names: Names) -> Iterator[ReportTable]:
         TableColumn("parameter", fit.estimates, name),
         TableColumn("mean", fit.estimates, mean_in_words),
         TableColumn("95 % interval", fit.estimates, spread_in_words),
-        TableColumn("prior's 95 % range", fit.estimates, prior_in_words),
+        TableColumn(
+            "prior's 95 % range",
+            fit.estimates,
+            lambda each: prior_in_words(each, fit.priors[each.key]),
+        ),
     ]
     yield ReportTable("Fitted parameters", columns)
-    shown = fit.predictions[:MAX_ROWS]
+    if not (shown := fit.predictions[:MAX_ROWS]):
+        return
     columns = [
         TableColumn("metric", [each.metric for each in shown], names.result),
         TableColumn(fit.time, shown, lambda each: "" if each.time is None else f"{each.time:g}"),
         TableColumn("observed", [each.observed for each in shown], "{:,.6g}".format),
         TableColumn("predicted median", [each.p50 for each in shown], plain),
-        TableColumn("95 % band", shown, lambda each: f"{plain(each.p2_5)} to {plain(each.p97_5)}"),
+        TableColumn("95 % band", shown, _band),
     ]
     is_cut = len(shown) < len(fit.predictions)
     note = f"the first {MAX_ROWS}; see calibration.json for all" if is_cut else ""
     yield ReportTable("Data and predictions", columns, note)
+
+
+def _band(prediction: Prediction) -> str:
+    if prediction.p2_5 is None:
+        return WITHHELD
+    return f"{plain(prediction.p2_5)} to {plain(prediction.p97_5)}"
 
 
 def _methods(fit: Calibration, config: ExperimentConfig) -> Iterator[Sentence]:
@@ -143,7 +161,10 @@ def _methods(fit: Calibration, config: ExperimentConfig) -> Iterator[Sentence]:
     )
     if fit.likelihood_power is not None and fit.likelihood_power < 1:
         yield f"To reach that size, the likelihood was raised to the power {fit.likelihood_power:.2g}, which widens the posterior."
-    yield f"We report posterior means with central 95 % intervals, and checked the fit with {fit.n_fresh_runs:,} further runs from the posterior."
+    if fit.has_intervals:
+        yield f"We report posterior means with central 95 % intervals, and checked the fit with {fit.n_fresh_runs:,} further runs from the posterior."
+    else:
+        yield "We report no intervals, because the diagnostics of the fit showed them to be unreliable."
     if fit.n_failed:
         yield f"Of {fit.n_runs:,} runs, {fit.n_failed:,} gave no result and counted against their parameters."
     yield from (as_limitation(doubt) for doubt in fit.warnings if doubt.code != "failed-runs")

@@ -79,9 +79,10 @@ def describe_experiment(outcome: Outcome, pages: Mapping[str, str] | None = None
     address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
     parts = [
         " · ".join(f"[{title}]({address})" for title, address in (pages or {}).items()),
-        findings_in_markdown(outcome.conclusion, "**{}**", address),
-        text,
         first_error(outcome.results.records),
+        findings_in_markdown(outcome.conclusion, "**{}**", address),
+        *map(for_markdown, outcome.missing_figures),
+        text,
     ]
     if comparison is not None:
         adjusted = ", adjusted after Holm" if comparison.verdicts.n_tests else ""

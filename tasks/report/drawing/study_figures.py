@@ -5,7 +5,7 @@ use Matplotlib. A figure that fails becomes a warning, and the other figures are
 
 The file `figures.json` has the caption of each figure that has been drawn, and the files of the project
 that the functions have read. The terminal, Prefect and MLflow find the figures there, and `--watch` and
-archives the files. It also says whether the figures are default ones, which go when others replace them.
+archives the files. `plots/` has the figures of this record, and otherwise only the user's files.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS, Drawn, Request, project_of
+from quorumlab.tasks.report.files.result_folder import PLOTS, ResultFolder
 
 if TYPE_CHECKING:  # they are slow to import
     from matplotlib.figure import Figure as MatplotlibFigure
@@ -60,7 +61,6 @@ class StudyFigures(NamedTuple):
     drawn: Mapping[str, Drawn]
     """By the name of their files, in the study's order."""
     warnings: list[str]
-    are_default: bool = False
 
     @property
     def pictures(self) -> list[Picture]:
@@ -72,35 +72,47 @@ class StudyFigures(NamedTuple):
         ]
 
     @property
+    def missing(self) -> list[str]:
+        """A sentence for each figure that could not be drawn, with the first line of the reason."""
+        reasons = {
+            name: each.warnings[0].partition("\n")[0]
+            for name, each in self.drawn.items()
+            if each.warnings and not each.contents
+        }
+        return [f"A figure is left out. figures.{name}: {why}" for name, why in reasons.items()]
+
+    @property
     def files_of_failed(self) -> list[str]:
-        """The names of the files that could not be made. Earlier ones must not pass for the present figure."""
+        """The names of the files that could not be made."""
         failed = (name for name, each in self.drawn.items() if not each.contents)
         return [name + suffix for name in failed for suffix in SUFFIXES]
 
-    def files_it_replaces(self, folder: Path) -> list[str]:
-        """Return the names of the files of an experiment's earlier default figures that these lack."""
-        earlier = captions_in(folder) if _record_in(folder).get("are_default") else {}
-        return [name + suffix for name in earlier if name not in self.drawn for suffix in SUFFIXES]
-
     def write(self, folder: Path) -> list[Path]:
         """Write the files of all figures, and return their paths."""
-        contents = {
-            folder / (name + suffix): content
-            for name, each in self.drawn.items()
-            for suffix, content in each.contents.items()
-        }
+        contents = self._contents(folder)
         for path, content in contents.items():
             write_whole(path, content)
         return list(contents)
 
-    def write_record(self, folder: Path) -> Path:
-        """Write `figures.json` into an experiment's folder, and return its path."""
+    def replace_earlier(self, folder: Path) -> list[Path]:
+        """Make these the only figures in an experiment's folder, and return the new files with the record."""
+        ResultFolder(folder).keep_only(PLOTS, self._contents(folder / PLOTS))
+        return [*self.write(folder / PLOTS), self._write_record(folder)]
+
+    def _contents(self, folder: Path) -> dict[Path, str | bytes]:
+        return {
+            folder / (name + suffix): content
+            for name, each in self.drawn.items()
+            for suffix, content in each.contents.items()
+        }
+
+    def _write_record(self, folder: Path) -> Path:
         record = {
             "captions": {
                 n: as_plain(each.caption) for n, each in self.drawn.items() if each.contents
             },
+            "missing": self.missing,
             "inputs": sorted({file for each in self.drawn.values() for file in each.inputs}),
-            "are_default": self.are_default,
         }
         write_whole(folder / RECORD, json.dumps(record, indent=1) + "\n")
         return folder / RECORD
@@ -111,9 +123,19 @@ def captions_in(folder: Path) -> dict[str, str]:
     return dict(_record_in(folder).get("captions", {}))
 
 
+def missing_in(folder: Path) -> list[str]:
+    """Return `StudyFigures.missing` for the figures in an experiment's folder."""
+    return list(_record_in(folder).get("missing", ()))
+
+
+def has_figures(folder: Path) -> bool:
+    """Return whether an earlier command has drawn figures into an experiment's folder."""
+    return (folder / RECORD).exists() or (folder / PLOTS).exists()
+
+
 def pictures_in(folder: Path) -> list[Path]:
     """Return the PNG files of an experiment's figures. The first one shows the answer."""
-    files = (folder / "plots" / f"{Path(name).name}.png" for name in captions_in(folder))
+    files = (folder / PLOTS / f"{Path(name).name}.png" for name in captions_in(folder))
     return [file for file in files if file.is_file()]
 
 
@@ -197,7 +219,7 @@ def draw_defaults(
             each = Drawn(warnings=[str(error)])
         drawn[figure.name] = each
         warnings += [f"figure {figure.name}: {warning}" for warning in each.warnings]
-    return StudyFigures({for_file(n, drawn): each for n, each in drawn.items()}, warnings, True)
+    return StudyFigures({for_file(n, drawn): each for n, each in drawn.items()}, warnings)
 
 
 def draw_default(

@@ -49,6 +49,8 @@ RECORD = ".written"
 LINE = re.compile(
     r'^([0-9a-f]{64}) ("(?:[ !#-\[\]-~]|\\["\\bfnrt]|\\u[0-9a-f]{4})*")$', re.MULTILINE
 )
+REMOVED = "0" * 64
+"""Stands in place of a hash once a figure is removed. Any later file of that name is the user's."""
 KNOWN_BY_NAME = re.compile(
     r"made\.json|resources\.jsonl|live-\d+-\d+\.jsonl|optimisation-0\.1\.json"
     r"|profiles/[0-9a-f]{12}/(time\.html|time\.txt|memory\.html|growth\.txt)"
@@ -58,7 +60,8 @@ PAGE = "report.html"
 SPREADSHEET = "results.csv"
 VERDICT = "regression.json"
 """The verdict on a scheduled experiment. No other experiment has this file."""
-FOR_PAPERS = ("plots/", "paper/")
+PLOTS = "plots/"
+FOR_PAPERS = (PLOTS, "paper/")
 """No command reads these files, so an edited one can stay until there is a different result."""
 DATA_SETS = "tables/"
 # The folders for the files of Great Expectations.
@@ -212,9 +215,12 @@ class ResultFolder:
         if not (self.folder / folder).is_dir():
             return
         hashes = self._hashes()
+        self._begin_record(hashes)
         for name in [name for name in self._names() if name.startswith(folder)]:
             if self.folder / name not in files and self._is_own(name, hashes):
                 (self.folder / name).unlink(missing_ok=True)
+                if folder == PLOTS:  # `quorumlab plot` may write the same bytes here
+                    self._note({name: REMOVED})
         self._remove_empty(folder)
 
     def changed_data_sets(self) -> list[str]:
@@ -260,6 +266,8 @@ class ResultFolder:
             return {n: [sha256_of_file(self.folder / n)] for n in self._of_earlier_releases()}
         hashes: Hashes = {}
         for sha256, name in LINE.findall((self.folder / RECORD).read_text("ascii", "replace")):
+            if sha256 == REMOVED:
+                hashes.pop(json.loads(name), None)
             hashes.setdefault(json.loads(name), []).append(sha256)
         return hashes
 

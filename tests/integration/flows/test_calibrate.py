@@ -1,9 +1,12 @@
 """Calibrations of models of one's own."""
 
+import json
+import re
 from pathlib import Path
 
 import numpy as np
 import pytest
+from mlflow import MlflowClient
 from scipy import stats
 
 import quorumlab
@@ -76,6 +79,46 @@ def test_more_runs_continue_and_give_what_they_would_have_given_at_once():
     done = call("resume", "once", columns=400)
     assert (done.code, "keeps the data that it began with" in done.out) == (0, True), done
     assert posterior("once") == before
+
+
+def test_narrow_noise_withholds_intervals_everywhere_and_its_advice_gives_the_t_interval():
+    values = [4.0, 7.0, 3.0, 6.0, 5.0, 9.0, 2.0, 8.0]
+    write({"data.csv": "day,y\n" + "".join(f"{t},{y}\n" for t, y in enumerate(values))})
+    write({"m.py": "def level(a=0.0):\n    return {'y': [a] * 8}"})
+    prior = "calibrate.factors={parameters.a: {low: -5, high: 15}}"
+    fit = "calibrate", "--model", "m.py:level", "executor=inline", FIT[0], prior, *FIT[2:4], FIT[-1]
+    narrow = "calibrate.noise={kind: normal, sd: 0.5}", "calibrate.runs=400"
+    done = call(*fit, *narrow, "experiment.name=narrow", columns=400)
+    found = quorumlab.load("narrow")
+    assert (done.code, "are withheld" in done.out) == (0, True), done
+    assert found.estimates["mean"].item() == pytest.approx(np.mean(values), abs=0.1)
+    assert found.estimates[["sd", "low", "high"]].isna().all(axis=None)
+    assert found.predictions[["p2_5", "p25", "p75", "p97_5"]].isna().all(axis=None)
+    stored = json.loads((found.folder / "calibration.json").read_text())
+    assert [(each["low"], each["high"]) for each in stored["estimates"]] == [(None, None)]
+    for text in (
+        done.out,
+        *((found.folder / n).read_text() for n in ("report.html", "paper/tables.md")),
+    ):
+        assert not re.search(r"\b5\.\d+ to 5\.\d+", text)
+    assert not (found.folder / "posterior.csv").exists()
+    assert {file.stem for file in found.folder.glob("plots/*")} == {"fit"}
+    assert not found.figure("fit").axes[0].collections
+    client = MlflowClient(f"sqlite:///{Path('workspace/mlflow.db').absolute()}")
+    runs = client.search_runs([each.experiment_id for each in client.search_experiments()])
+    keys = {key for run in runs for key in run.data.metrics}
+    assert ("a" in keys, [key for key in keys if "_ci_" in key]) == (True, [])
+    with pytest.raises(quorumlab.UserError, match="withheld, because the noise model is too"):
+        _ = found.posterior
+    refused = call("run", "--model", "m.py:level", "uncertainty.table=narrow", columns=400)
+    assert (refused.code, "withholds its posterior" in refused.err) == (2, True)
+
+    (advice,) = re.findall(r"Calibrate with '(.*?)'", refused.err)
+    quick = "calibrate.runs=700", "tracking=off", "output.plots=false"
+    assert call(*fit, advice, *quick, "experiment.name=wide").code == 0
+    right = stats.t.interval(0.95, 7, np.mean(values), stats.sem(values))
+    estimate = quorumlab.load("wide").estimates.loc["parameters.a"]
+    assert [estimate["low"], estimate["high"]] == pytest.approx(right, abs=0.5)
 
 
 @pytest.mark.nightly

@@ -6,12 +6,14 @@ import sys
 from html import unescape
 from pathlib import Path
 
+import numpy as np
 import pandas as pd
 import pytest
+from mlflow import MlflowClient
 
 import quorumlab
 from tests.support.commands.inline import call
-from tests.support.commands.projects import attempt, ran, shared_project
+from tests.support.commands.projects import attempt, ran, shared_project, write
 
 FILES = {
     "town.py": """
@@ -65,6 +67,69 @@ def test_changed_figure_simulates_nothing_and_a_wrong_result_costs_no_other_figu
     assert "(12 reused)" in done.said
     assert "figures.peaks: no metric 'il'" in done.said
     assert pictures("changed") == {"course", "more"}
+
+
+def published_files(name):
+    """Return the files in the one MLflow run of a whole experiment."""
+    client = MlflowClient(f"sqlite:///{Path('workspace/mlflow.db').absolute()}")
+    groups = [group.experiment_id for group in client.search_experiments()]
+    wanted = f"tags.`quorumlab.experiment` = '{name}' and tags.`quorumlab.kind` = 'experiment'"
+    (run,) = client.search_runs(groups, wanted)
+    return {file.path for file in client.list_artifacts(run.info.run_id, "plots")}
+
+
+def test_figure_that_is_no_longer_drawn_leaves_the_folder_and_mlflow_but_users_files_stay():
+    study = *STUDY, "tracking=mlflow_local", "output.tables=true"
+    plots = Path("workspace/experiments/gone/plots")
+    ran(*study, "output.plots=true", "figures.old={x: size, y: max(ill)}", name="gone")
+    (plots / "old.svg").write_text("edited")
+    numbers = (plots / "old.csv").read_bytes()
+    ran(*study, "output.plots=true", name="gone")
+    drawn = {f"{n}.{kind}" for n in ("peaks", "course") for kind in ("png", "svg", "pdf", "csv")}
+    assert {file.name for file in plots.iterdir()} == {*drawn, "old.svg"}
+    assert published_files("gone") == {f"plots/{name}" for name in (*drawn, "old.svg")}
+
+    assert call("plot", "gone", "--x=size", "--y=max(ill)", "-o", str(plots / "old.csv")).code == 0
+    assert (plots / "old.csv").read_bytes() == numbers
+    done = ran(*study, "output.plots=false", name="gone")
+    assert {file.name for file in plots.iterdir()} == {"old.csv", "old.svg"}
+    assert published_files("gone") == {"plots/old.csv", "plots/old.svg"}
+    assert ".png" not in done.said
+    assert not (plots.parent / "paper/captions.tex").exists()
+    assert "<img" not in (plots.parent / "report.html").read_text()
+
+
+def test_report_says_why_a_figure_is_missing():
+    ran(*STUDY, "output.plots=true", "output.tables=true", "figures.peaks.y=il", name="missing")
+    page = unescape(Path("workspace/experiments/missing/report.html").read_text())
+    left_out = page.partition("Left out</summary>")[2].partition("</details>")[0]
+    assert "figures.peaks: no metric 'il'" in left_out
+    assert "Nothing" not in left_out
+
+
+ROWS = """
+    def retry(load=1, seed=0):
+        return [{"tries": n, "lost": load + n / 10 + seed % 7 / 100} for n in (1, 2, 3)]
+"""
+
+
+def test_report_of_rows_counts_runs_and_keeps_the_intervals_of_thresholds_apart():
+    write({"retry.py": ROWS})
+    fields = "x: load, y: lost"
+    study = f"thresholds.half={{{fields}, level: 2.5}}", f"figures.f={{{fields}, color: tries}}"
+    sweep = "-m", "--model", "retry.py:retry", "parameters.load=1,2,3,4", "within=[tries]"
+    shown = "output.tables=true", "output.plots=true", "experiment.replicates=5"
+    ran(*sweep, *study, *shown, "check_seed=false", name="rows")
+    results = quorumlab.load("rows")
+    page = " ".join((results.folder / "report.html").read_text().split())
+    assert ": 20 runs, each with 3 values of tries</p>" in page
+    figure = results.figure("f")
+    figure.draw_without_rendering()
+    bars = [line for line in figure.axes[0].lines if line.get_marker() == "|"]
+    assert [bar.get_xydata().tolist() for bar in bars] == [[[2, 2.5], [3, 2.5]]] * 3
+    pixels = sorted(bar.get_transform().transform(bar.get_xydata())[0, 1] for bar in bars)
+    cap = bars[0].get_markersize() * figure.dpi / 72
+    assert min(np.diff(pixels)) > cap
 
 
 def test_default_figures_are_descriptions_that_can_be_pasted_into_the_study():

@@ -1,6 +1,7 @@
 """The references of a scheduled study, through its ledger and its files."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -131,7 +132,7 @@ def nights_of_a_grid(direction, *values):
 def test_night_whose_result_has_changed_says_so_once(was, now):
     _, changed, same = nights_of_a_grid([], f"{was} 1", f"{now} 1", f"{now} 1")
     assert (changed.status, changed.is_green) == ("changed", False)
-    assert changed.title == f"Changed: wait {was} → {now} (n1)"
+    assert changed.title == f"Changed: wait {was} → {now} at size 0 (n1)"
     assert f"{float(now):g} vs {float(was):g} before" in changed.headline
     assert (same.title, same.reference, same.is_green) == ("n2", "n1", True)
 
@@ -141,9 +142,36 @@ def test_pages_and_file_count_the_same_worse_points():
     assert len(worse.worse) == 3
     assert "worse than before at 3 of 6 points" in worse.headline
     assert [row[-1] for row in worse.table.rows].count("worse") == 3
-    assert worse.title == "Worse: wait 100 → 130 (n1)"
+    assert worse.title == "Worse: wait 100 → 130 at size 5 (n1)"
     with opened(Path("workspace")) as (_, ledger):
         assert "at 3 of 6 points" in page_compare.compare(ledger, ("n1", "n0"), None)
+
+
+SCATTERED = """
+import random
+
+def shop(size, seed):
+    loss = float(open("cost.txt").read().split()[size])
+    scatter = random.Random(f"{size} {seed}").gauss(0, 1) * loss * (2 if size > 7 else 0.02)
+    return {"wait": 100 + loss + scatter}
+"""
+
+
+def test_worse_night_with_undecided_points_has_one_verdict_with_the_same_amounts():
+    Path("model.py").write_text(SCATTERED)
+    sweep = "metrics.wait=lower", "experiment.replicates=6", "parameters.size=range(10)"
+    for name, losses in {"old": "0 " * 10, "new": "20 " * 7 + "40 5 5"}.items():
+        Path("cost.txt").write_text(losses)
+        settings = [*SETTINGS.split()[:-1], *sweep, f"experiment.name={name}"]
+        config, points = compose_study(settings, multirun=True)
+        run_experiment(config, points)
+        with opened(Path("workspace")) as (workspace, ledger):
+            found = judge_night(workspace, ledger, "example", config)
+    assert (found.status, bool(found.undecided)) == ("worse", True)
+    assert not re.search("too few replicates to know|To know", found.to_markdown())
+    now, where = re.fullmatch(r"Worse: wait 100 → (\d+) (.*) \(new\)", found.title).groups()
+    assert f"wait is worse than before {where}: {now} vs 100" in found.headline
+    assert (where, int(now)) == ("on average over the points", pytest.approx(119, abs=2))
 
 
 OUTBREAK = """

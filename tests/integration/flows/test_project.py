@@ -23,6 +23,7 @@ from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.history.nights import accept_night, judge_night
 from tests.support.commands.direct import run_experiment
+from tests.support.commands.projects import write
 from tests.support.services.receivers import receiving
 
 MODEL = """
@@ -54,11 +55,48 @@ def test_init_overwrites_nothing():
     before = {file: file.read_bytes() for file in Path().rglob("*.yaml")}
     output = StringIO()
     init_project(Path(), Console(file=output), model="model.py:shop")
+    init_project(Path(), Console(file=output))
     with pytest.raises(UserError, match=r"--model model\.py:NAME"):
-        init_project(Path(), Console(file=output))
+        init_project(Path(), Console(file=output), example="fishery")
     assert "created" not in output.getvalue()
     assert {file: file.read_bytes() for file in Path().rglob("*.yaml")} == before
     assert yaml.safe_load(before[Path("conf/model/shop.yaml")])["program"] == "model.py:shop"
+
+
+@pytest.mark.parametrize(
+    ("named", "files", "name"),
+    [
+        ("clinic.py:Clinic", {}, "clinic"),
+        ("clinic.py:Clinic", {"conf/model/ward.yaml": "program: clinic.py:Clinic"}, "ward"),
+        ("ward", {"conf/model/ward.yaml": "program: clinic.py:Clinic"}, "ward"),
+    ],
+)
+def test_plain_init_makes_a_project_for_the_folders_study(tmp_path, named, files, name):
+    folder = tmp_path / "thesis"
+    own = {
+        "clinic.py": "def Clinic(beds=1):\n    return {'stay': 6 / beds}",
+        "conf/study/beds.yaml": f"model: {named}\npoints: {{few: [parameters.beds=2]}}",
+    }
+    write({str(folder / path): text for path, text in (own | files).items()})
+    output = StringIO()
+    init_project(folder, Console(file=output))
+    assert "quorumlab run +study=beds" in output.getvalue()
+    assert [file.name for file in folder.glob("*.py")] == ["clinic.py"]
+    assert {file.stem for file in folder.glob("conf/*/*.yaml")} == {name, "beds"}
+    form, nightly = yaml.safe_load((folder / "prefect.yaml").read_text())["deployments"]
+    assert (form["name"], nightly["parameters"]["study"]) == (name, "beds")
+
+
+@pytest.mark.parametrize(
+    ("studies", "problem"),
+    [(["model: a.py:f", "model: b.py:f"], "several models: a.py:f, b.py:f"), (["{}"], "no model")],
+)
+def test_plain_init_does_not_guess_the_model_of_studies(tmp_path, studies, problem):
+    folder = tmp_path / "thesis"
+    write({str(folder / f"conf/study/s{k}.yaml"): text for k, text in enumerate(studies)})
+    with pytest.raises(UserError, match=f"{problem}. Choose one with --model"):
+        init_project(folder, Console(quiet=True))
+    assert [path.name for path in folder.iterdir()] == ["conf"]
 
 
 @pytest.mark.parametrize("names_its_model", [True, False])

@@ -29,7 +29,7 @@ def init(
 ) -> None:
     """Start a project: a model, a study, a form and a schedule.
 
-    Without --model, writes a small example. Existing files are kept.
+    Without --model, takes the model of the folder's studies, or else writes an example. Existing files are kept.
     """
     from quorumlab.flows.cli.commands.init.project import init_project
 

@@ -33,7 +33,7 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.escaping import yaml_text
-from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.text.messages import expect_known, listed
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
 from quorumlab.sim_core.user_models.binding.trials.memory import Trials
@@ -83,6 +83,7 @@ EXAMPLES = {
         sweep="parameters.liars: 0.0,0.2,0.4",
     ),
 }
+PROGRAMS_OF_EXAMPLES = [example.program for example in EXAMPLES.values()]
 
 
 def init_project(
@@ -98,7 +99,8 @@ def init_project(
     Args:
         folder: The project folder. It is created if necessary.
         console: Where to print.
-        model: The user's model, as for `--model`. If None, an example is written.
+        model: The user's model, as for `--model`. If None, that of the folder's studies is
+            taken, or else an example is written.
         python: The Python interpreter or environment of the user's model.
         example: A key of `EXAMPLES`. Defaults to "fishery", and cannot be combined with `model`.
 
@@ -106,6 +108,8 @@ def init_project(
         UserError: the example is unknown, the model cannot be loaded, or the folder cannot be
             written.
     """
+    if model is None and example is None:
+        model, python = _model_of_folder(folder, python)
     if python is not None and model is None:
         raise UserError("--python applies only to your own model. Add --model FILE.py:NAME")
     if model is None:
@@ -130,6 +134,44 @@ def init_project(
         console.out(f"created  {file}", highlight=False)
     enter = [] if folder.samefile(".") else [f"cd {shell.quote(str(folder))}"]
     console.out("\n  ".join(["\nNext:", *enter, *advice, "quorumlab up"]), highlight=False)
+
+
+def _model_of_folder(folder: Path, python: Path | None) -> tuple[str | None, Path | None]:
+    """Return the program that a folder's studies run, and its Python. Without a study, there is none.
+
+    Raises:
+        UserError: the studies run several programs, or do not say which.
+    """
+    studies = list(_read_all(folder, "study").values())
+    files = _read_all(folder, "model")
+    programs = {name: each for name, each in files.items() if "program" in each}
+    if not studies or any(each["program"] in PROGRAMS_OF_EXAMPLES for each in programs.values()):
+        return None, python
+    named = [study for study in studies if names_a_model(study)]
+    sources = [programs.get(s["model"], {"program": s["model"]} | s) for s in named]
+    found = {source["program"]: source.get("python") for source in sources or programs.values()}
+    if len(found) != 1:
+        problem = f"run several models: {listed(list(found))}" if found else "name no model"
+        raise UserError(
+            f"the studies in {folder / 'conf' / 'study'} {problem}. Choose one with --model "
+            "FILE.py:NAME, or add an example with --example fishery"
+        )
+    ((program, own_python),) = found.items()
+    return program, python or (
+        folder.absolute() / Path(own_python).expanduser() if own_python else None
+    )
+
+
+def _read_all(folder: Path, group: str) -> dict[str, dict[str, Any]]:
+    """Return the settings in each file of a config group, by the file's name."""
+    contents = {}
+    for file in sorted(folder.glob(f"conf/{group}/*.yaml")):
+        try:
+            content = yaml.safe_load(open_yaml(file))
+        except (OSError, ValueError, yaml.YAMLError) as error:
+            raise unreadable(file, error) from error
+        contents[file.stem] = content if isinstance(content, dict) else {}
+    return contents
 
 
 def _example_files(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
@@ -176,15 +218,8 @@ def _default_model_files(folder: Path, model: str) -> dict[str, str]:
 
 def _models_of_studies(folder: Path) -> dict[str, str]:
     """Return the key `model` of each study that has one, by the study's name."""
-    models = {}
-    for file in sorted(folder.glob("conf/study/*.yaml")):
-        try:
-            study = yaml.safe_load(open_yaml(file))
-        except (OSError, ValueError, yaml.YAMLError) as error:
-            raise unreadable(file, error) from error
-        if names_a_model(study):
-            models[file.stem] = study["model"]
-    return models
+    studies = _read_all(folder, "study")
+    return {name: study["model"] for name, study in studies.items() if names_a_model(study)}
 
 
 def _study_name(folder: Path, model: str) -> str:
@@ -211,8 +246,14 @@ def _user_model_files(
             "your model as FILE.py:NAME"
         )
     is_one_file = binding_of(registered.config).kind == "script"
-    name = _model_name(
-        parts[1] if parts else Path(model).stem if is_one_file else folder.resolve().name
+    program = _source_settings(registered.config, folder.resolve())
+    spellings = model, program["program"]
+    files_of_model = _read_all(folder, "model").items()
+    name = next(
+        (name for name, settings in files_of_model if settings.get("program") in spellings),
+        _model_name(
+            parts[1] if parts else Path(model).stem if is_one_file else folder.resolve().name
+        ),
     )
     source, sweep = _last_sweep(folder, registered.config)
     offered = offered_settings(sweep, registered.needed)
@@ -223,7 +264,6 @@ def _user_model_files(
         for key, value in registered.parameters.items()
         if key not in registered.needed and key not in given
     }
-    program = _source_settings(registered.config, folder.resolve())
     model_file = _render(
         "own_model.yaml",
         name=name,
@@ -237,9 +277,7 @@ def _user_model_files(
     )
     study = _study_name(folder, name)
     own = [
-        each
-        for each, named in _models_of_studies(folder).items()
-        if named in (name, model, program["program"])
+        each for each, named in _models_of_studies(folder).items() if named in (name, *spellings)
     ]
     advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
     if not (needed or sweep) and _needs_steps(registered.config):

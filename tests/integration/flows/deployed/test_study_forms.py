@@ -1,5 +1,6 @@
 """The form of a study: its fields, the experiment that it starts, and its registration."""
 
+import re
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -16,9 +17,10 @@ from quorumlab.flows.deployed.model_form import model_form
 from quorumlab.flows.deployed.study_form import study_form
 from quorumlab.flows.services.register import register_deployments
 from quorumlab.flows.services.registration.plain_forms import deployments_in
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.user_models.reuse import frozen
+from quorumlab.tasks.prefect.answer_artifact import ANSWER
 from quorumlab.tasks.prefect.flow_run_states import FLOWS
 from quorumlab.tasks.stages.plan import plan_experiment
 from tests.support.commands.projects import write
@@ -111,6 +113,38 @@ def test_form_leaves_out_a_figure_whose_axis_has_one_value(monkeypatch):
     assert quorumlab.load("one").means["cost"].tolist() == [20, 40]
     with opened(Path("workspace")) as (_, ledger):
         assert [*ledger.experiment("one").config["figures"]] == ["b"]
+
+
+def answer_in_prefect():
+    """Return the artifact that the page of the latest flow run shows."""
+    with get_client(sync_client=True) as client:
+        shown = [each for each in client.read_artifacts() if each.metadata_ == ANSWER]
+    return max(shown, key=lambda artifact: artifact.created)
+
+
+@pytest.mark.usefixtures("prefect_here")
+def test_answer_says_why_a_figure_or_a_threshold_is_left_out(monkeypatch):
+    monkeypatch.setenv("QUORUMLAB_OVERRIDES", QUICK)
+    grid = 'points: {grid: ["parameters.tills=1,2,3", "parameters.wage=10,20"]}\n'
+    fields = "x: wage, y: cost, where: {tills: 2}"
+    named = f"figures: {{a: {{{fields}}}}}\nthresholds: {{b: {{{fields}, level: 30}}}}"
+    form_of(OWN + grid + named)(tills=[1, 3], replicates=2, name="fewer")
+    page = Path("workspace/experiments/fewer/report.html").read_text()
+    left_out = page.partition("Left out</summary>")[2].partition("</details>")[0]
+    for text in left_out, answer_in_prefect().data, " ".join(quorumlab.load("fewer").warnings):
+        for key in "figures.a", "thresholds.b":
+            assert re.search(f"{key}: no point has tills 2", text.replace("\\", ""))
+
+
+@pytest.mark.usefixtures("prefect_here")
+def test_answer_begins_with_the_error_of_failed_runs(monkeypatch):
+    monkeypatch.setenv("QUORUMLAB_OVERRIDES", QUICK)
+    write({"model.py": "def shop(tills=1):\n    return {'wait': 1 / tills}"})
+    with pytest.raises(RunFailed):
+        form_of(swept("parameters.tills: '1,2'"))(tills=[1, 0], replicates=2)
+    answer = answer_in_prefect()
+    assert "ZeroDivisionError" in answer.description
+    assert "ZeroDivisionError" in answer.data.split("\n## ")[1]
 
 
 NETWORK = "simulation: {nodes: 6, steps: 3}\n"

@@ -16,15 +16,14 @@ TOLERANCE = 0.3
 
 
 def wrong_posterior(fit, reading):
-    """Yield how a calibration departs from theory. If no size can give the data, it must warn."""
+    """Yield how a calibration departs from theory. If no size can give the data, it must warn, and have no posterior."""
     yield from differences("finished", reading.state, "state")
     yield from differences(fit.runs, len(reading.results), "the number of runs")
     is_misfit = fit.observed > HIGH
     warns = any("misses the data" in warning for warning in reading.warnings)
     yield from differences(is_misfit, warns, "whether it warns of a misfit")
-    if not reading.posterior:
-        yield "there is no posterior.csv"
-    elif not is_misfit:
+    yield from differences(is_misfit, not reading.posterior, "whether posterior.csv is missing")
+    if reading.posterior:
         right = truncnorm((LOW - fit.observed) / SD, (HIGH - fit.observed) / SD, fit.observed, SD)
         for value, of in ((right.mean(), fmean), (right.std(), stdev)):
             yield from differences(

@@ -51,6 +51,9 @@ def fail_calibration(user, known):
 
 @rule(20, kind=Calibration)
 def draw_scenarios(user, known):
+    if known.study.observed > HIGH:
+        _refuse_scenarios(user, known.study, "withheld")
+        return
     scenarios = Scenarios(user.free_name("scenarios"), known.study.project, known.study.name)
     expect_code(user.enter(scenarios), 0)
     reading = user.judge.watch(scenarios)

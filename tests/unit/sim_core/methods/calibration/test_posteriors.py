@@ -1,7 +1,10 @@
 """Posteriors against formulas and published values, and the doubts that come with them."""
 
+import re
+
 import numpy as np
 import pytest
+import yaml
 from scipy import stats
 
 from tests.support.calibration.fitting import CASES, IN_BED, coverage, fitted, normal, school
@@ -160,6 +163,36 @@ def test_good_fit_has_no_warning():
 def test_doubt_is_named(simulate, observed, priors, settings, warning):
     found = fitted(simulate, observed, priors, **{"noise": "normal"} | settings)
     assert any(warning in str(each) for each in found.warnings), found.warnings
+
+
+def test_few_draws_withhold_all_estimates_and_the_advised_runs_give_those_of_least_squares():
+    def rising(values, rng):
+        return np.where(values[:, 1:] < 0, np.nan, line(values, rng))
+
+    few = fitted(rising, LINE, LINE_PRIORS, noise="normal", runs=200)
+    assert {(e.mean, e.sd, e.low, e.high) for e in few.estimates} == {(None,) * 4}
+    assert (few.draws, few.predictions) == ({}, ())
+    runs = int(re.search(r"calibrate\.runs=(\d+)", few.refusal)[1])
+    enough = fitted(rising, LINE, LINE_PRIORS, noise="normal", runs=runs)
+    right = stats.linregress(TIMES, LINE)
+    expect_like(enough.estimates[1], stats.t(28, right.slope, right.stderr), 0.4)
+
+
+@pytest.mark.parametrize("noise", ["poisson", {"kind": "negative_binomial", "dispersion": 0.01}])
+def test_advice_on_overdispersed_counts_gives_the_interval_of_their_mean(noise):
+    counts = np.random.default_rng(2).negative_binomial(2, 0.05, 60).tolist()
+    prior = {"x": {"low": 1, "high": 100}}
+    narrow = fitted(constant(60), counts, prior, noise=noise)
+    assert (narrow.estimates[0].low, narrow.draws) == (None, {})
+    advised = yaml.safe_load(re.search(r"'calibrate\.noise=(.*?)'", narrow.refusal)[1])
+    wide = fitted(constant(60), counts, prior, noise=advised)
+    expect_like(wide.estimates[0], stats.norm(np.mean(counts), stats.sem(counts)), 0.7)
+
+
+def test_chances_of_a_list_are_withheld_with_the_intervals():
+    noise = {"kind": "normal", "sd": 0.3}
+    found = fitted(constant(6), COUNTS, {"x": [5, 6, 7]}, noise=noise)
+    assert (found.estimates[0].shares, found.estimates[0].mean) == ({}, None)
 
 
 def test_precise_data_keep_both_of_two_equal_peaks():
