@@ -44,11 +44,13 @@ if TYPE_CHECKING:
 if TYPE_CHECKING or __package__:
     from . import _quorumlab_beyond as beyond
     from . import _quorumlab_links as links
+    from . import _quorumlab_numba as numba_cache
     from . import _quorumlab_use as use
     from . import _quorumlab_writers as writers
 else:  # `sitecustomize` has imported this file, outside any package
     import _quorumlab_beyond as beyond
     import _quorumlab_links as links
+    import _quorumlab_numba as numba_cache
     import _quorumlab_use as use
     import _quorumlab_writers as writers
 
@@ -105,6 +107,7 @@ class Watch:
         self._noted: set[tuple[str, str]] = set()
         self._marks = ""
         """The folder in which runs say which shared files they write."""
+        self._has_numba_cache = False
 
     @property
     def top(self) -> str:
@@ -115,6 +118,8 @@ class Watch:
         """Return whether a path is in the private copy, or at least in no library."""
         top = self.top
         if self._marks and path.startswith(self._marks):
+            return False
+        if top and path.startswith(f"{top}{os.sep}{numba_cache.FOLDER}"):
             return False
         return path != self.journal and (_is_own(path) or (top != "" and path.startswith(top)))
 
@@ -221,7 +226,13 @@ class Watch:
         # A link at the new name is replaced, and not followed.
         self._note_at(os.path.join(links.lasting_path(folder, self.top), name), os.O_WRONLY)
 
+    def _numba_cache_of(self, source: str) -> str:
+        is_private = self.top and self.may_be_of_project(os.path.abspath(source))  # noqa: PTH100
+        return os.path.join(self.top, numba_cache.FOLDER) if is_private else ""
+
     def _on_import(self, module: str, compiled_file: str | None) -> None:
+        if module.startswith("numba.") and not self._has_numba_cache:
+            self._has_numba_cache = numba_cache.redirect_cache(self._numba_cache_of)
         if compiled_file:  # the system loads it, so there is no event `open`
             self._note_access(compiled_file, os.O_RDONLY)
         if use.may_open_files(module, compiled_file):

@@ -11,7 +11,8 @@ once, and serves many runs. Each run must still find the same files as the first
 A process can begin in three ways. A *spare* has imported the libraries while `--watch` waited for a save
 (`control/spare.py`). A fork of a library server has them from another process of this machine
 (`control/shared_libraries.py`). Otherwise, or if either of these fails, a new interpreter starts. In each case,
-the libraries are then compared with those of the version, so that no run uses other ones unnoticed.
+the libraries are then compared with those of the version, so that no run uses other ones unnoticed
+(`required_libraries`).
 
 The object also remembers what runs have found out about the model, such as that it cannot resume. It lasts
 longer than its process, and `pool.py` keeps it between runs.
@@ -58,6 +59,7 @@ from quorumlab.sim_core.user_models.process.read_variables import record_of
 from quorumlab.sim_core.user_models.process.shared_writing import this_writer
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.secret_values import Secrets, is_secret
+from quorumlab.sim_core.user_models.settings.stamp import has_current_stamp
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 from quorumlab.sim_core.versions.store import VersionStore
@@ -82,6 +84,9 @@ class LoadedModel:
         self.program = settings.program
         self.key = key_of(settings)
         self._job = settings.hydra.job
+        self._is_of_earlier_release = bool(settings.frozen) and not has_current_stamp(
+            vars(settings)
+        )
         self._inherited: dict[str, str] = {}
         """The environment of this process when the model's was started."""
         self._spare = spare = SPARES.pop(self.key, None)
@@ -140,6 +145,7 @@ class LoadedModel:
             self.checkout.release()
             self.checkout.reset()
             self.checkout.edit(self._for_import)
+            self.checkout.forget_compiled()  # this process may have other variables
             began = time.monotonic()
             spare = self._spare
             self._spare = None
@@ -219,6 +225,18 @@ class LoadedModel:
                 raise
             (response,) = self.ask(request, poll, max_mb)
         return response
+
+    @property
+    def required_libraries(self) -> dict[str, str]:
+        """The versions of Python and of the libraries that the model's process must have.
+
+        An upgrade of quorumlab may replace its Python and any library beside it. So for an experiment of
+        an earlier release, a repeated run decides on those (`flows/launching/earlier_release.py`).
+        """
+        recorded = self.checkout.version.libraries
+        if not self._is_of_earlier_release:
+            return recorded
+        return {name: was for name, was in recorded.items() if self.python and name != "python"}
 
     @cached_property
     def fixed_variables(self) -> dict[str, str]:
@@ -373,6 +391,7 @@ class LoadedModel:
                     copy | {"isolation": self._isolation, "forks": self.isolation.has_forks}
                 ),
                 "PWD": str(checkout.cwd),
+                "PYTHONPYCACHEPREFIX": "",  # bytecode stays where `Checkout` removes it
                 WRITER: this_writer(),
             }
         )
@@ -391,7 +410,6 @@ class LoadedModel:
 
     def _start(self, spare: Spare | None, *, reports_slow_import: bool) -> ModelProcess:
         checkout = self.checkout
-        version = self.checkout.version
         self._inherited = dict(os.environ)
         process = spare.resume(self._conditions()) if spare else self._forked_process()
         process = process or self._new_process({})
@@ -408,11 +426,12 @@ class LoadedModel:
             )
         if advice := process.description.get("step_advice"):
             process.description["step_advice"] = checkout.as_original(advice)
-        now = {name: found.get(name, was) for name, was in version.libraries.items()}
-        if changes := library_differences(version.libraries, now):
+        required = self.required_libraries
+        now = {name: found.get(name, was) for name, was in required.items()}
+        if changes := library_differences(required, now):
             process.close()
             remedy = "Install those versions"
-            if not self.python and now.get("python") != version.libraries.get("python"):
+            if not self.python and now.get("python") != required.get("python"):
                 remedy = "The model runs in quorumlab's own Python, so use a quorumlab with those versions"
             raise ModelFailed(
                 f"{socket.gethostname()} has different libraries from those that the experiment "

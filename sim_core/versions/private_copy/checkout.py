@@ -52,6 +52,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.model_process.startup._quorumlab_numba import FOLDER as NUMBA_CACHE
 from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.system.machine.files import (
     KEEPS_ACCESS_TIMES,
@@ -252,6 +253,8 @@ class Checkout:
             for path in list(self._touched(str(self.top))):
                 path.parent.chmod(0o700)  # the folder may be write-protected
                 self._reset_entry(path)
+                if path.suffix == ".py":
+                    self.forget_compiled([path])
                 self._finish_folder(path.parent)
         except OSError as error:
             raise FileWriteError(place=self.top, reason=reason_for(error)) from error
@@ -266,17 +269,35 @@ class Checkout:
             return
         earlier = self._edited
         self._edited = {Path(os.path.realpath(self.root / n)): new for n, new in contents.items()}
+        paths = (each for each in {*earlier, *self._edited} if each.is_relative_to(self.top))
+        changed = [path for path in paths if earlier.get(path) != self._edited.get(path)]
         try:
-            for path in earlier.keys() | self._edited.keys():
-                if earlier.get(path) != self._edited.get(path) and path.is_relative_to(self.top):
-                    path.parent.chmod(0o700)
-                    self._reset_entry(path)
-                    # Python trusts its bytecode if size and second are the same
-                    for cached in (path.parent / BYTECODE).glob(f"{glob.escape(path.stem)}.*.pyc"):
-                        cached.unlink()
-                    self._finish_folder(path.parent)
+            for path in changed:
+                path.parent.chmod(0o700)
+                self._reset_entry(path)
+                self._finish_folder(path.parent)
+            if changed:
+                self.forget_compiled(changed)
         except OSError as error:
             raise FileWriteError(place=self.top, reason=reason_for(error)) from error
+
+    def forget_compiled(self, changed: Iterable[Path] = ()) -> None:
+        """Remove Numba's machine code, and the bytecode of the `changed` files.
+
+        Python trusts bytecode if the source has the same size and second. Machine code can hold values
+        from any file or variable. It is beside its source only if its Python was not watched.
+        """
+        remove(self.top / NUMBA_CACHE)
+        for path in changed:
+            for cached in (path.parent / BYTECODE).glob(f"{glob.escape(path.stem)}.*.pyc"):
+                cached.unlink()
+        for folder in self._source_folders:
+            for cached in (folder / BYTECODE).glob("*.nb[ic]"):
+                cached.unlink()
+
+    @cached_property
+    def _source_folders(self) -> set[Path]:
+        return {path.parent for path in self.first if path.suffix == ".py"}
 
     def unread_edits(self, read: Container[str]) -> list[str]:
         """Return the edited files that no program has read. Python is known to have `read` some."""
