@@ -12,9 +12,10 @@ parameter_file: null # a JSON, YAML, TOML, INI or Python file that the model rea
 templates: [] # text files with {{name}} and {{seed}}
 classes: {} # the class that builds an argument from nested parameters, such as {scenario: Scenario}
 seed_parameter: null # the parameter that takes the seed; null: one with a usual name
-seed_type: null # int, int31, numpy, random or random_state; null: as annotated, or int
+seed_type: null # int, int31, numpy, random or random_state; own: a command seeds itself; null: as annotated, or int
 further_seeds: null # other parameters that each get a seed; null: those with a usual name
-fixed_seeds: null # vary or keep a seed that the model fixes; [land.py:7] keeps only that one; null: refuse it
+not_seeds: [] # parameters that are only named like seeds, such as [infection_seed]
+fixed_seeds: null # vary or keep a seed that the model fixes; [land.py:make.rng] keeps only that one; null: refuse it
 stop_when: null # done, not running or never; null: not running; without simulation.steps, also a flag such as done
 check_seed: true # check the results by repeating one run with a plain script
 isolation: null # fork, reimport, process or none; null: the fastest that is safe

@@ -7,7 +7,8 @@ model. `compose.compose_experiment` goes through these modules:
    project, searches the ledger for runs to reuse, and briefly tests the model. `offered_intervention`
    first removes an intervention that only the model's file sets.
 2. `points` combines the sweep with the study's named points, which may have sweeps or designs of their
-   own (`design_points`). `point_configs` makes the configuration of each.
+   own (`design_points`). `point_configs` makes the configuration of each. `misread_values` then
+   checks the spelling of values against the types of their settings.
 3. `tables`, `calibration` and `search` add the settings for a table of draws, a calibration or a search.
 4. `variables` checks the model's environment. `default_replicates`, `callers_mlflow` and `command_line`
    fill in what the user has left open.

@@ -23,6 +23,7 @@ from quorumlab.flows.assembly.callers_mlflow import with_callers_mlflow
 from quorumlab.flows.assembly.command_line import with_command
 from quorumlab.flows.assembly.default_replicates import with_default_replicates
 from quorumlab.flows.assembly.loader import Loaded, Loader
+from quorumlab.flows.assembly.misread_values import expect_values_as_written
 from quorumlab.flows.assembly.offered_intervention import say_if_only_offered
 from quorumlab.flows.assembly.point_configs import PointConfigs
 from quorumlab.flows.assembly.points import (
@@ -164,6 +165,8 @@ def _load_study(
     scenarios = scenarios_of(config, configs, common, sweeps, study, parts_of_sweeps)
     _warn_of_replaced(overrides, study)
     expanded = points_of(config, configs, common, scenarios)
+    of_points = (parse(word) for words in study.values() for word in words)
+    expect_values_as_written(loader, config, expanded.points, [*overrides, *of_points])
     if config.design.kind != "none":
         first = config.with_settings(scenarios[0].point.settings) if scenarios else config
         from quorumlab.flows.assembly.tables.scenarios import with_reading_of_scenarios
@@ -261,6 +264,7 @@ def compose_optimisation(
                 "an optimisation chooses its points itself: leave out the design, any sweep and "
                 "the study's points, and put the settings to vary into optimise.factors"
             )
+        expect_values_as_written(loader, config, [], parsed)
         config = with_callers_mlflow(config, parsed)
         config = with_command(_with_draws(config, [{}]), typed, _flags(config_name))
         say_if_only_offered(loader.offered_steps, config)

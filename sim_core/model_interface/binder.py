@@ -20,6 +20,7 @@ from typing import Any
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.registry import load_model
+from quorumlab.sim_core.text.yaml_scalars import Expected
 
 
 class Binder:
@@ -60,6 +61,11 @@ class Binder:
         """Return False if completing a further point could show more than these completed values have."""
         del values
         return True
+
+    def expected_at(self, settings: Any, key: str) -> Expected | None:
+        """Return the type that the model's own code expects at a dotted key, or None if it has no such key."""
+        del settings, key
+        return None
 
     def check(self, settings: Any) -> None:
         """Check the validated settings of a point before its runs start.

@@ -15,6 +15,7 @@ class Details(TypedDict, total=False):
         str, list[Any]
     ]  # what its code gave to generators; see `user_models.shared_seeds`
     has_unseeded: bool  # a generator that it made without a seed was given one
+    reassigned: dict[str, str]  # where its code replaced settings; see `reassigned`
     length: int  # the steps that the model took
     changed: list[str]  # the attributes that its intervention gave another value, or "apply"
     source: str  # where the metrics were found

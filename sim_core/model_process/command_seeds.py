@@ -30,8 +30,8 @@ def watch_from_startup(seeds: str, send: Callable[[str], object]) -> None:
     """Call `watch_started_python` with the arguments in a JSON list, and `send` each new note."""
 
     class SentNotes(SeedNotes):
-        def _pass_on(self, lines: list[str], seed: Any) -> None:
-            send(json.dumps([lines, seed]))
+        def _pass_on(self, places: list[str], seed: Any) -> None:
+            send(json.dumps([places, seed]))
 
     watch_started_python(*json.loads(seeds))
     seed_calls().note = SentNotes().note

@@ -74,6 +74,7 @@ class Request(TypedDict, total=False):
     has_edits: bool
     notebook: str | None
     constants: list[str]
+    file_constants: Values  # by file, the paths and values that `reassigned` looks for
     # Arguments of tasks
     own_way: Values
     may_get_flag: bool  # see `trials.end`
@@ -118,6 +119,7 @@ class Response(TypedDict, total=False):
     mesa_seed: int | None
     draws_nothing: bool  # also in a checkpoint; see `draws`
     own_seeds: Values  # see `seed_notes`
+    reassigned: dict[str, str]  # where the model has replaced constants, see `reassigned`
     has_unseeded: bool  # whether a generator without a seed has got one
     warnings: list[Any]
     opened: Values  # the files that it has used, see `opened.report`

@@ -17,7 +17,7 @@ if the library has got that seed from the model's line, as in `nx.gnp_random_gra
 library does while it is imported never counts. Compiled code is not seen, and of other
 processes only forks and the Pythons that the run starts (`command_seeds.py`).
 
-The plain script of a run gets a copy of this code (`user_models/script`), so it imports nothing of its package.
+The plain script of a run gets a copy of this code (`user_models/script`) and of `seed_places.py`.
 """
 
 from __future__ import annotations
@@ -25,7 +25,6 @@ from __future__ import annotations
 import functools
 import hashlib
 import inspect
-import linecache
 import operator
 import os
 import random
@@ -37,6 +36,8 @@ from collections.abc import Callable, Collection, Iterator
 from types import FrameType
 from typing import Any
 
+from .seed_places import line_of, place_of_frame
+
 WATCHED = {
     "random": ("seed",),
     "numpy.random": ("seed", "default_rng", "RandomState", "SeedSequence", "PCG64", "PCG64DXSM", "MT19937", "Philox", "SFC64"),
@@ -46,10 +47,8 @@ OF_GLOBAL_GENERATORS = ("random.seed", "numpy.random.seed", "torch.manual_seed")
 TAKING_32_BITS = ("numpy.random.seed", "numpy.random.RandomState")
 SEED_KEYWORDS = ("seed", "a", "entropy", "key")
 SEED_WORD = re.compile(r"seed|random_?state|rng", re.IGNORECASE)
-CELL_HEADING = re.compile(r"# cell (\d+)\n")
-"""What `calling.notebooks.python_of` writes above each cell."""
 MAX_CALLERS = 3
-"""Lines that tell calls apart. A helper such as `make_generator(seed)` has one line, and several callers."""
+"""Places that tell calls apart. A helper such as `make_generator(seed)` has one place, and several callers."""
 MAX_SEARCHED = 200
 """How many parts of a library's arguments are searched for a seed."""
 
@@ -92,7 +91,7 @@ class SeedCalls:
         self.package = ""
         """The module or package of the model. It is the model's own code even if it is installed."""
         self.note: Callable[[str, list[str], Any], object] = lambda *_: None
-        """Gets the name of the function, the lines from the call outwards, and the seed."""
+        """Gets the name of the function, the places from the call outwards, and the seed."""
         self.n_unseeded: dict[str, int] = {}
         """How many generators without a seed each function of the model has made in this run."""
         self._seed: int | None = None
@@ -113,7 +112,7 @@ class SeedCalls:
         Args:
             seed: The run's seed.
             handed: The seeds that quorumlab gives to the model, or that stay as they are for another reason.
-            kept: The lines, such as `land.py:7`, whose seeds are not varied. With None, no seed is.
+            kept: The places, such as `land.py:make.rng`, whose seeds are not varied. With None, no seed is.
             is_alone: Whether no other process of the run would give the same seeds to new generators.
         """
         self.n_unseeded = {}
@@ -200,9 +199,10 @@ class SeedCalls:
             return self._new_seed(name, own[0]) if not library or "numpy" in name else None
         if library and name not in OF_GLOBAL_GENERATORS and not was_given(library, own[0], seed):
             return given
-        lines = [line_of(frame) for frame in own]
-        self.note(name, lines, [seed, list(spawn_key)] if spawn_key else seed)
-        if self._seed is None or self._kept is None or any(line in self._kept for line in lines):
+        kept = self._kept or ()
+        places = [line_of(f) if kept and line_of(f) in kept else place_of_frame(f) for f in own]
+        self.note(name, places, [seed, list(spawn_key)] if spawn_key else seed)
+        if self._seed is None or self._kept is None or any(place in kept for place in places):
             return given
         return varied(seed, self._seed)
 
@@ -269,18 +269,6 @@ def is_of_the_model(module: str, file: str, package: str) -> bool:
         return True
     is_installed = "site-packages" in file or "dist-packages" in file
     return not is_installed and not file.startswith((os.path.dirname(os.__file__), "<"))  # noqa: PTH120
-
-
-def line_of(frame: FrameType) -> str:
-    """Return the place of a frame, such as `land.py:7`, or `land.ipynb:cell3:2` in a notebook."""
-    file = frame.f_code.co_filename
-    number = frame.f_lineno
-    name = os.path.basename(file)  # noqa: PTH119
-    above = linecache.getlines(file)[:number] if file.endswith(".ipynb") else []
-    for distance, line in enumerate(reversed(above)):
-        if found := CELL_HEADING.fullmatch(line):
-            return f"{name}:cell{found[1]}:{distance}"
-    return f"{name}:{number}"
 
 
 def was_given(frame: FrameType, caller: FrameType, seed: Any) -> bool:

@@ -1,8 +1,9 @@
 """Note the seeds that a run's own code has given to generators, so that replicates can be compared.
 
-The notes have the first few seeds of each *site*, which is the line of the call and the lines that led to it:
+The notes have the first few seeds of each *site*, which is the place of the call and those that led to it
+(`seed_places.py`):
 
-    {"shop.py:7": [42], "tools.py:3 < shop.py:12": [996108455]}
+    {"shop.py:run.seed": [42], "tools.py:make.return < shop.py:run.rng": [996108455]}
 
 `random.seed(42)` at the top of a module is noted only if the import draws from that generator afterwards.
 Otherwise it has no effect, since the global generators are seeded again after the import (`calling/seeds.py`).
@@ -84,14 +85,14 @@ class SeedNotes:
         for line in sorted(lines):
             self._add(*json.loads(line))
 
-    def note(self, name: str, lines: list[str], seed: Any) -> None:
+    def note(self, name: str, places: list[str], seed: Any) -> None:
         """Note a call of the function `name`, before it takes effect."""
         if self._pending is None or name not in OF_GLOBAL_GENERATORS:
-            self._add(lines, seed)
+            self._add(places, seed)
             return
         generator = name.rpartition(".")[0]
         self._settle(generator)
-        self._pending[generator] = lines, seed
+        self._pending[generator] = places, seed
 
     def note_numba(self) -> None:
         """Note the states of Numba's generators at the end of a run."""
@@ -114,18 +115,18 @@ class SeedNotes:
         """Note the pending call of a global generator, unless that is still in its first state."""
         if not self._pending or name not in self._pending:
             return
-        lines, seed = self._pending.pop(name)
+        places, seed = self._pending.pop(name)
         generator = GENERATORS[name]
         module = sys.modules[name]
         state = generator.get_state(module)
         now = state_of(name)
         generator.seed(module, seed)
         if state_of(name) != now:
-            self._add(lines, seed)
+            self._add(places, seed)
         generator.set_state(module, state)
 
-    def _add(self, lines: list[str], seed: Any) -> None:
-        site = CALLED_FROM.join(lines)
+    def _add(self, places: list[str], seed: Any) -> None:
+        site = CALLED_FROM.join(places)
         if site not in self.seeds and len(self.seeds) >= MAX_SITES:
             return
         seeds = self.seeds.setdefault(site, [])
@@ -136,12 +137,12 @@ class SeedNotes:
             seed = text if len(text) <= MAX_SHOWN else f"{hashed(text):x}"
         if seed not in seeds:
             seeds.append(seed)
-            self._pass_on(lines, seed)
+            self._pass_on(places, seed)
 
-    def _pass_on(self, lines: list[str], seed: Any) -> None:
+    def _pass_on(self, places: list[str], seed: Any) -> None:
         if self._pipe is not None and os.getpid() != self._process:
             with suppress(BlockingIOError):  # the pipe is full, so there are enough notes
-                os.write(self._pipe[1], json.dumps([lines, seed]).encode() + b"\n")
+                os.write(self._pipe[1], json.dumps([places, seed]).encode() + b"\n")
 
 
 NOTES = SeedNotes()

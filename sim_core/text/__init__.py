@@ -4,8 +4,9 @@ Users may call a metric anything, and that name reaches terminals, files, report
 stored as it is, and made safe only at each destination. For example, `P(wait>5)` stays so in the
 ledger, and becomes `P_wait_5_` in MLflow, which allows fewer characters.
 
-- For reading: `decoding` turns a file into text, `yaml_limits` bounds users' YAML, and `delimited`
-  has the rules of saved tables. `matplotlib_start` refuses a `matplotlibrc` that is not UTF-8.
+- For reading: `decoding` turns a file into text, `yaml_limits` bounds users' YAML, `yaml_scalars`
+  finds its misread values, and `delimited` has the rules of saved tables.
+  `matplotlib_start` refuses a `matplotlibrc` that is not UTF-8.
 - For writing: `escaping` has a function for each destination. `latex` does the same for papers,
   `math_titles` for titles with formulas, and `infinity` for infinite settings in JSON.
 - For wording: `messages` has the parts of error messages, `formatting` has numbers, and `durations`

@@ -49,7 +49,7 @@ ABOUT_READING = frozenset(
 )
 """The codes of how a model or a table was read."""
 ABOUT_REPEATING = frozenset(
-    ("identical-replicates", "no-seed", "seed-unchecked", "varies-by-itself")
+    ("identical-replicates", "reporters-partly-checked", "seed-unchecked", "varies-by-itself")
 )
 """The codes of whether runs can be repeated. Each replicate is what the model has given."""
 NOTES = ABOUT_SPEED | ABOUT_OMISSIONS | ABOUT_READING | ABOUT_REPEATING

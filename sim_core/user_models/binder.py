@@ -25,6 +25,7 @@ from quorumlab.sim_core.model_interface.warm_ups import APPLY, APPLY_KEY
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.text.yaml_scalars import Expected
 from quorumlab.sim_core.user_models.binding.detect import (
     default_parameters,
     detected,
@@ -38,11 +39,14 @@ from quorumlab.sim_core.user_models.binding.trials.formulas import expect_unambi
 from quorumlab.sim_core.user_models.binding.trials.intervention import (
     expect_fitting,
     expect_stepped,
+    signature_of_intervention,
 )
 from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.binding.trials.reporters import expect_working
 from quorumlab.sim_core.user_models.binding.trials.rows import expect_identified_rows
 from quorumlab.sim_core.user_models.parameters.checks import expect_usable
+from quorumlab.sim_core.user_models.parameters.expected import expected_in
+from quorumlab.sim_core.user_models.parameters.fixed_seeds import expect_no_lines
 from quorumlab.sim_core.user_models.parameters.given import LITERAL, given_parameters, missing
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.pool import described, loaded_model_of
@@ -123,6 +127,7 @@ class ExternalBinder(Binder):
         values |= {SECTION: section} if section else {}
         given = _settings_in(values)
         expect_no_secret(given.program, given.parameters, given.hydra.job)
+        expect_no_lines(given)
         name = values.get("experiment", {}).get("name")
         is_for_workers = values.get("executor", {}).get("kind") in ("auto", "processes")
         version = self._version_of(given, name, is_for_workers=is_for_workers)
@@ -230,6 +235,22 @@ class ExternalBinder(Binder):
         return self.complete(
             values | {"program": program, "checkpoints": values["checkpoints"] or None}
         )
+
+    def expected_at(self, settings: ExternalSettings, key: str) -> Expected | None:
+        """Return the type of a parameter, or of what the intervention sets."""
+        section, *path = key.split(".")
+        if section not in ("parameters", SECTION) or not path:
+            return None
+        settings = settings.model_copy(update={"workspace": self._workspace or settings.workspace})
+        loaded = loaded_model_of(settings)
+        described(loaded)
+        if section == "parameters":
+            if path[0] in settings.classes:  # its signature does not apply
+                return Expected()
+            return expected_in(loaded.signature(settings), path)
+        if path[0] not in settings.intervention:
+            return None
+        return expected_in(signature_of_intervention(settings, loaded, self._trials), path)
 
     def check(self, settings: ExternalSettings) -> None:
         """Check that required parameters are set and that the model's version can still be run.

@@ -16,6 +16,7 @@ from contextlib import contextmanager
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.project import Project
+from quorumlab.sim_core.model_interface.reassigned import REASSIGNED
 from quorumlab.sim_core.model_interface.registry import load_model, stored_model
 from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, SHARED_SEED, PointSeeds, is_factor
 from quorumlab.sim_core.results.stored_runs import seeds_of_points
@@ -85,11 +86,11 @@ class SeedWatch:
 
 @contextmanager
 def refusing_shared_seeds(session: Session) -> Iterator[None]:
-    """If the block refuses a shared seed, see to it that no reader takes the runs for valid."""
+    """If the block refuses a shared seed or a replaced setting, see to it that no reader takes the runs for valid."""
     try:
         yield
     except ConfigurationError as error:
-        if error.code == SHARED_SEED:
+        if error.code in (SHARED_SEED, REASSIGNED):
             ledger = session.ledger
             rows = ledger.runs_of(session.name, begun_only=True)
             ledger.quarantine(session.name, {row.id: f"{REFUSED}{error}" for row in rows})

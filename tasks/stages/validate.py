@@ -26,6 +26,7 @@ from quorumlab.sim_core.model_interface.rules import CHAIN
 from quorumlab.sim_core.runs.run_row import DESCRIBED, RunRow, State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.tasks.guards.reassigned_settings import expect_swept_settings_kept
 from quorumlab.tasks.guards.shared_seeds import expect_own_seeds, refusing_shared_seeds
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
@@ -42,10 +43,11 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
             stage depends on `simulate`.
 
     Raises:
-        ConfigurationError: the replicates share a seed.
+        ConfigurationError: the replicates share a seed, or the model has replaced a swept setting.
     """
     with refusing_shared_seeds(session):
         expect_own_seeds(session, is_complete=True)
+        expect_swept_settings_kept(session)
     del effort
     if session.config.validation.mode == "off":
         return None

@@ -38,6 +38,7 @@ from quorumlab.sim_core.model_interface.registry import (
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.text.yaml_limits import open_yaml
+from quorumlab.sim_core.text.yaml_scalars import expect_no_listed_words, plain_scalars
 
 
 class Composed(NamedTuple):
@@ -174,7 +175,9 @@ def _read_list(file: Path) -> Any:
     try:
         if file.suffix.lower() == ".json":  # OmegaConf would take `${` for an interpolation
             return json.load(open_yaml(file))
-        return OmegaConf.to_container(OmegaConf.load(open_yaml(file)))
+        stream = open_yaml(file)
+        expect_no_listed_words(plain_scalars(stream))
+        return OmegaConf.to_container(OmegaConf.load(stream))
     except (OSError, ValueError, YAMLError, OmegaConfBaseException) as error:
         raise ConfigurationError(
             f"validation.expectations={unreadable(file, error)}",

@@ -42,6 +42,7 @@ from quorumlab.sim_core.runs.points.formulas import NEEDS_QUOTES, START
 from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
+from quorumlab.sim_core.text.yaml_scalars import Scalar, as_quoted_word, plain_scalars
 
 BASE = "quorumlab"
 """An alias of the package's `config.yaml`, so that a user's `config.yaml` can extend it."""
@@ -69,6 +70,8 @@ class ProjectFile:
     """The file's name in Hydra's messages, such as `study/quotas`."""
     values: dict[str, Any]
     """The file's unresolved values, by their dotted keys in the configuration."""
+    scalars: tuple[Scalar, ...]
+    """Its numbers and booleans as they are written, with such keys too."""
 
 
 class ProjectSearchPath(SearchPathPlugin):
@@ -138,6 +141,7 @@ class ProjectSource(FileConfigSource):
         try:
             stream = with_literal_titles(open_yaml(file))
             text = stream.getvalue()
+            scalars = plain_scalars(stream)
             source = f"{self.scheme()}://{self.path}"
             result = ConfigResult(self.provider, source, OmegaConf.load(stream), {"package": None})
         except (OSError, ValueError, YAMLError, OmegaConfBaseException) as error:
@@ -177,7 +181,9 @@ class ProjectSource(FileConfigSource):
             raise ConfigurationError(
                 f"{in_project(file)}: expected lines of KEY: VALUE, not a list"
             )
-        _read.get()[file] = ProjectFile(in_project(file), name, dict(leaves(content, prefix)))
+        keyed = tuple(x._replace(key=f"{prefix}.{x.key}".removeprefix(".")) for x in scalars)
+        values = dict(leaves(content, prefix))
+        _read.get()[file] = ProjectFile(in_project(file), name, values, keyed)
         return result
 
 
@@ -231,6 +237,8 @@ def project_files(overridden: Iterable[str] = ()) -> Iterator[None]:
         if names:
             error.args = (f"{', '.join(names)}: {error}",)
             error.problem = f"{', '.join(names)}: {error.problem}"
+        for word in _invalid_words(error, typed):
+            error.args = (f"{str(error).rstrip('.')}. In YAML, {as_quoted_word(word)}",)
         raise
     finally:
         _read.reset(token)
@@ -276,6 +284,13 @@ def _keys_in(error: BaseException, file: ProjectFile) -> Iterable[str]:
         case OmegaConfBaseException():
             return [str(error.full_key)]
     return re.findall(r"Could not find '(hydra/\w+|\w+)/", str(error))
+
+
+def _invalid_words(error: ConfigurationError, typed: set[str]) -> list[Scalar]:
+    """Return the first word such as `off` in a file that the schema has refused as a boolean."""
+    causes = (cause for cause in _causes(error) if isinstance(cause, ValidationError))
+    keys = {key for cause in causes for key in invalid_keys(cause)} - typed
+    return [x for file in files_read() for x in file.scalars if x.is_word and x.key in keys][:1]
 
 
 def _is_about(error: ConfigurationError, file: ProjectFile, typed: set[str]) -> bool:

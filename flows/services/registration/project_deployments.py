@@ -36,6 +36,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import describe_validation, expect_known
 from quorumlab.sim_core.text.yaml_limits import open_yaml
+from quorumlab.sim_core.text.yaml_scalars import expect_no_listed_words, plain_scalars
 
 FILE = "prefect.yaml"
 FORMS = "quorumlab.flows.forms"
@@ -168,7 +169,9 @@ def read_prefect_yaml() -> dict[str, Any]:
     """
     file = project_folder() / FILE
     try:
-        content = yaml.safe_load(open_yaml(file)) or {"deployments": []}
+        stream = open_yaml(file)
+        expect_no_listed_words(plain_scalars(stream))
+        content = yaml.safe_load(stream) or {"deployments": []}
     except FileNotFoundError:
         return {}
     except (OSError, ValueError, yaml.YAMLError) as error:

@@ -22,6 +22,7 @@ For each run of a function or class (`../kinds/python_model.py` joins these part
 4. The stepper takes one step at a time (`stepping`, `agentpy_stepping`), until the horizon or until
    the model ends itself (`stopping`). `intervention` changes the model between two steps.
 5. `reporters` calls the user's functions that measure the model. `named_modules` imports their file.
+6. `reassigned` finds the constants of a parameter file that another module has replaced.
 
 For example, for `class Town` with `__init__(self, size=(9, 9), seed=None)` and `step()`, the
 parameters `{"size": [20, 20]}` and the seed 7 give `Town(size=(20, 20), seed=7)` in a `Stepper`.

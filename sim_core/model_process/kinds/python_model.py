@@ -55,6 +55,7 @@ from ..calling.loading import (
     locate,
     own_modules,
 )
+from ..calling.reassigned import reassigned_constants
 from ..calling.reporters import BadReporter, Reporters
 from ..calling.seeds import Seeds, with_seeds
 from ..calling.source import names_used_as_seeds, syntax_trees, words_in
@@ -389,6 +390,7 @@ class PythonModel:
             if reporters:
                 raise reporters.without_number(report)
             raise self._no_number(started, adapter)
+        end |= reassigned_constants(request)
         yield {**report.done(metrics), **end, **self.seeds.at_end()}
 
     def _start(
@@ -432,18 +434,17 @@ class PythonModel:
 
     def _state_with_reporters(self, adapter: Function, given: Values, request: Request) -> Values:
         """Run the model with the reporters that the request has `called`, and describe its end."""
-        from ..trials.reporters import state_at_end, take_steps  # only this task needs them
+        from ..trials.reporters import results_in, state_at_end, take_steps  # only for this task
 
         started, reporters = self._start(adapter, given, request)
         called = reporters.only(request["called"])
-        own: object
         if isinstance(started, Stepper):
             own = take_steps(started, called, request["steps"], self._intervention(request))
         else:
             started = _readable_twice(started)
             called.call(*_subjects_of(started))
             report = Report()
-            own = _results_of_call(started, adapter, request, report)[1], report.series
+            own = results_in(_results_of_call(started, adapter, request, report)[1], report)
         return state_at_end(_subjects_of(started), own, reporters, str(self.folder))
 
     def _spell(self, adapter: Function, request: Request) -> Values:

@@ -29,6 +29,7 @@ from ..calling.arguments import EMPTY, converted
 from ..calling.constants import find_constants
 from ..calling.loading import forget, is_own_module
 from ..calling.notebooks import python_of
+from ..calling.reassigned import reassigned_constants
 from ..calling.reporters import Reporters
 from ..calling.seeds import Seeds
 from ..ending import flush_files
@@ -123,6 +124,7 @@ class PythonScript:
             state = state_at_end([module], metrics, reporters, str(self.folder))
             yield {"done": True, "found": state}
             return
+        end |= reassigned_constants(request)
         source = None
         if reporters:
             reporters.call(module)

@@ -21,6 +21,7 @@ from collections.abc import Collection
 from itertools import islice
 from typing import Any
 
+from ..calling.arguments import MAX_DEPTH, describe, is_plain, parameters_of
 from ..calling.intervention import (
     Intervention,
     NoSuchAttribute,
@@ -34,6 +35,8 @@ from ..calling.intervention import (
 )
 from ..calling.lazy_annotations import signature_of
 from ..calling.stepping import Stepper
+from ..calling.stopping import is_boolean
+from ..nested import with_values
 from ..protocol import Unusable, Values, format_error, is_own_file
 from ..reading.attributes import optional
 
@@ -55,7 +58,8 @@ CANNOT_BE_SET = (
 def try_intervention(stepper: Stepper, change: Intervention, words: Collection[str]) -> Values:
     """Return the fields of quorumlab's `Tried`. `words` are the names in the model's code."""
     if change.apply is not None:
-        return {"objection": _to_function(change), "enums": []}
+        return _to_function(change)
+    examples: Values = {}
     found: Values = {"objection": None, "enums": []}
     began = time.monotonic()
     for path, value in assignments(change.values):
@@ -63,9 +67,19 @@ def try_intervention(stepper: Stepper, change: Intervention, words: Collection[s
         if objection is None and _missing(stepper.model, path) is None:
             if enum_of(*place_of(stepper.model, path)) is not None:
                 found["enums"].append(path)
+            examples[path] = _example(member_of(*place_of(stepper.model, path)))
             objection = _to_assignment(stepper, path, value, change.step, began)
         found["objection"] = found["objection"] or objection
-    return found
+    return found | {"signature": {"parameters": with_values({}, examples)}}
+
+
+def _example(present: Any) -> Any:
+    """Return a small JSON value that shows the type of an attribute, or None."""
+    if isinstance(present, (list, tuple)):
+        return [_example(item) for item in present[:1]]
+    if is_boolean(present):
+        return bool(present)
+    return present if type(present) in (int, float, str) and is_plain(present) else None
 
 
 def _wait_for(
@@ -124,12 +138,13 @@ def _agents_have(model: Any, name: str) -> bool:
     return any(name in getattr(agent, "__dict__", ()) for agent in some)
 
 
-def _to_function(change: Intervention) -> str | None:
+def _to_function(change: Intervention) -> Values:
     start = f"intervention.apply={change.apply}"
     try:
-        signature = signature_of(function_in(str(change.apply), change.folder))
+        function = function_in(str(change.apply), change.folder)
+        signature = signature_of(function)
     except Exception as error:  # noqa: BLE001 - the user's file can fail in any way
-        return f"{start} cannot be loaded: {format_error(error)}"
+        return {"objection": f"{start} cannot be loaded: {format_error(error)}"}
     try:
         signature.bind_partial(None, **change.values)
         signature.bind(None, **change.values)
@@ -140,5 +155,5 @@ def _to_function(change: Intervention) -> str | None:
         advice = "The function receives the model, and every other intervention.NAME=VALUE as a keyword argument"
         if near:
             advice = f"Did you mean intervention.{near[0]}?"
-        return f"{start} takes {signature}: {error}. {advice}"
-    return None
+        return {"objection": f"{start} takes {signature}: {error}. {advice}"}
+    return {"signature": describe(parameters_of(function), MAX_DEPTH)}

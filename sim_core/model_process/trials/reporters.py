@@ -12,6 +12,9 @@ For the third, the file is imported again. A reporter may remember earlier steps
 module, such as a running peak, and that is no change of the model. The reporters are called in reverse
 order, so that one also shows its effect on those after it if the model runs in one call.
 
+Each metric and each reading has a hash of its own, so that one which differs in every run, such as a
+measured time, does not hide the others.
+
 Comparing the objects themselves would give false alarms, because a read can fill a cache, such as
 Mesa's neighbourhoods.
 """
@@ -19,6 +22,7 @@ Mesa's neighbourhoods.
 from __future__ import annotations
 
 import hashlib
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -32,37 +36,59 @@ from ..protocol import Values
 from ..reading.collectors import random_state
 from ..reading.report import Report
 
+LENGTH = "the number of steps"
+
 
 def take_steps(
     stepper: Stepper, reporters: Reporters, horizon: int, change: Intervention | None
-) -> str:
-    """Step a model as a run does. Return a hash of the metrics that it has reported itself."""
-    digest = hashlib.sha256()
+) -> Values:
+    """Step a model as a run does. Return a hash of each metric that it has reported itself."""
+    digests: Values = defaultdict(hashlib.sha256)
     while stepper.length < horizon and stepper.running:
         if change is not None and stepper.length == change.step:
             change.make(stepper)
-        digest.update(repr(stepper.own_step()).encode())
+        for name, value in stepper.own_step().items():
+            digests[name].update(repr([stepper.length, value]).encode())
         if stepper.is_due:
             reporters.call(stepper.model, step=stepper.length)
     if stepper.length and not stepper.is_due:
         reporters.call(stepper.model, step=stepper.length)
-    return digest.hexdigest()
+    return {name: each.hexdigest() for name, each in digests.items()} | {LENGTH: stepper.length}
 
 
-def state_at_end(subjects: Sequence[Any], own: object, reporters: Reporters, folder: str) -> Values:
-    """Return a hash of the `state`, given the model's `own` results, and the reporters' `names`."""
+def state_at_end(subjects: Sequence[Any], own: Values, reporters: Reporters, folder: str) -> Values:
+    """Return hashes of the `results` and of the `course` that led to them, and the reporters' `names`.
+
+    `own` has the results that the model reports itself.
+    """
     generators = [random_state(subjects[0]), *map(state_of, generator_states())]
     forget(module_in(reporters.file, folder).__name__)
     functions = with_parameters(reporters_in(reporters.file, folder), reporters.parameters)
-    readings = [_reading(function, subjects) for function in reversed(functions.values())]
-    state = hashlib.sha256(repr([generators, own, readings]).encode()).hexdigest()
-    return {"state": state, "names": list(functions)}
+    results = {name: [value] for name, value in own.items() if name != LENGTH}
+    for name, function in reversed(functions.items()):
+        for part, value in _reading(name, function, subjects).items():
+            results.setdefault(part, []).append(value)
+    return {
+        "results": {name: _hash(value) for name, value in results.items()},
+        "course": _hash([generators, own.get(LENGTH)]),
+        "names": list(functions),
+    }
 
 
-def _reading(function: Callable[..., Any], subjects: Sequence[Any]) -> object:
+def results_in(metrics: Values, report: Report) -> Values:
+    """Return what a report holds under each name: a metric, a series and a category."""
+    parts = metrics, report.series, report.categories
+    return {name: [each.get(name) for each in parts] for part in parts for name in part}
+
+
+def _hash(value: object) -> str:
+    return hashlib.sha256(repr(value).encode()).hexdigest()
+
+
+def _reading(name: str, function: Callable[..., Any], subjects: Sequence[Any]) -> Values:
     report = Report()
     try:
-        metrics = report.flatten({"value": read_by(function, *subjects)}, has_series=True)
+        metrics = report.flatten({name: read_by(function, *subjects)}, has_series=True)
     except Exception as error:  # noqa: BLE001 - it may need earlier calls, and then fails in both runs
-        return type(error).__name__
-    return metrics, report.series, report.categories
+        return {name: type(error).__name__}
+    return results_in(metrics, report)

@@ -30,9 +30,6 @@ def run_warnings(records: Sequence[RunRecord], *, is_exact: bool = False) -> lis
     ):
         model_warnings = [warning for warning in model_warnings if warning.code != ONLY_CATEGORIES]
     warnings = [*(warning for warning in model_warnings if warning not in added), *added]
-    if _vary_without_a_seed(records):
-        text = "The model gets no seed, so its runs cannot be repeated"
-        warnings.append(Doubt("no-seed", text, advice=_seed_advice(records)))
     return [*warnings, *intervention_doubts(records), *limitations(records, is_exact=is_exact)]
 
 
@@ -66,15 +63,6 @@ def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iter
             advice += f" {_seed_advice(records)}"
         text = "All replicates of each point gave identical results"
         yield Doubt("identical-replicates", text, advice=advice)
-
-
-def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:
-    """Return whether unseeded replicates differ, and the seed check has missed that."""
-    if not any(
-        run.details.get("gets_no_seed") and run.details.get("reproducible") for run in records
-    ):
-        return False
-    return records[0].drawn is None and replicates_differ(records)
 
 
 def _seed_advice(records: Sequence[RunRecord]) -> str:

@@ -9,7 +9,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, SHARED_SEED, PointSeeds
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.sim_core.user_models.parameters import shared_seeds
 from quorumlab.sim_core.user_models.parameters.fixed_seeds import kept_places
 from quorumlab.sim_core.user_models.process.request import binding_of, seed_of
@@ -47,9 +47,10 @@ class ExternalSeed(Project):
     def expect_own_seeds_ahead(
         self, examples: Sequence[ExternalSettings], points: Sequence[PointSeeds]
     ) -> None:
-        """Refuse the shared seeds among the parameters, and those that a trial of each program shows."""
+        """Refuse a command without a seed, and the shared seeds that the parameters or a trial show."""
         from quorumlab.sim_core.user_models.binding.trials.seeds import tried_seeds
 
+        _expect_seeded_commands(points)
         tried = list(points)
         programs = set[str]()
         for number, (settings, point) in enumerate(zip(examples, points, strict=True)):
@@ -61,6 +62,7 @@ class ExternalSeed(Project):
 
     def expect_own_seeds(self, points: Sequence[PointSeeds], *, is_complete: bool) -> None:
         """Refuse the seeds that the code of stored runs has shared."""
+        _expect_seeded_commands(points)
         _refuse(shared_seeds.in_runs(points, 2 if is_complete else ENOUGH_RUNS))
         if is_complete and (unmet := shared_seeds.unmet_places(points)):
             found = listed(shared_seeds.places_of(points)) or "none"
@@ -92,6 +94,18 @@ class ExternalSeed(Project):
         if point.get("seed_is_given"):
             return seed
         return seed_of(seed, replicate, (point.get("binding") or point).get("seed_type"))
+
+
+def _expect_seeded_commands(points: Sequence[PointSeeds]) -> None:
+    if point := next(filter(shared_seeds.lacks_seed, points), None):
+        raise ConfigurationError(
+            f"the command `{shortened(point.settings['program'])}` gets no seed, so its replicates "
+            "may be copies of each other, as with a seed from the clock",
+            code=SHARED_SEED,
+            advice="Pass {seed} in the command, or write {{seed}} in a file that templates=[FILE] names. "
+            "If the program seeds itself differently at every start, as from the system's entropy, "
+            "set seed_type=own. If it has no randomness, set comparison.deterministic=true",
+        )
 
 
 def _refuse(places: Sequence[str]) -> None:

@@ -20,7 +20,7 @@ else, as in `costs={"seed": 30, "fertiliser": 50}`.
 A parameter that the user has given a value keeps it. `null` is no value. `shared_seeds.py` refuses the
 seeds that stay the same in this way, unless the setting `fixed_seeds` says what to do with them.
 
-The settings `seed_parameter` and `further_seeds` replace the guesses.
+The settings `seed_parameter` and `further_seeds` replace the guesses, and `not_seeds` drops candidates.
 """
 
 from __future__ import annotations
@@ -133,9 +133,10 @@ class SeedGuess:
             and (has_usual_name(path) or LIKE_A_SEED.fullmatch(path.rpartition(".")[2]))
             and not self._could_be_a_seed(path)
         ]
+        seed_type = None if self._settings.seed_type == "own" else self._settings.seed_type
         return {
             "seed_parameter": None if is_fixed else first,
-            "seed_type": self._settings.seed_type or self._type_of("" if is_fixed else first or ""),
+            "seed_type": seed_type or self._type_of("" if is_fixed else first or ""),
             "further_seeds": further,
             "unlike_seeds": unlike,
         }
@@ -155,7 +156,8 @@ class SeedGuess:
         name = path.rpartition(".")[2]
         owner = self._owners[path]
         default = owner.get("parameters", {}).get(name)
-        return name not in owner.get("unlike_seeds", ()) and type(default) in (int, type(None))
+        is_other = path in self._settings.not_seeds or name in owner.get("unlike_seeds", ())
+        return not is_other and type(default) in (int, type(None))
 
     def _is_further_seed(self, path: str, usual: list[str]) -> bool:
         """Return whether a parameter needs a seed although the first of `usual` has the run's.
@@ -190,11 +192,17 @@ class SeedGuess:
             )
         if first in settings.parameters and (settings.seed_parameter or first in RESERVED_SEEDS):
             raise ConfigurationError(SET_PER_REPLICATE, key=f"parameters.{first}")
+        if both := [path for path in settings.not_seeds if path in (first, *self.further)]:
+            raise ConfigurationError(
+                f"seed_parameter or further_seeds names {both[0]} too. Remove it from one of them",
+                key="not_seeds",
+            )
         if self._signature.get("takes_any"):
             return
         named = {
             "seed_parameter": filter(None, [settings.seed_parameter]),
             "further_seeds": settings.further_seeds or (),
+            "not_seeds": settings.not_seeds,
         }
         for key, given in named.items():
             expect_known(

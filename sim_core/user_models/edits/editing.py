@@ -144,6 +144,22 @@ class EditedFiles:
                 ) from None
         return contents
 
+    def constants(self, changed: Values, seeds: Collection[str]) -> Values:
+        """Return the paths and values that a run's Python files should keep, apart from the seeds."""
+        from quorumlab.sim_core.user_models.edits.python_source import PythonSource
+
+        return {
+            name: [
+                (path, text)
+                for path, text in file.constants(
+                    {k: v for k, v in changed.items() if k in self.takes[name]}
+                )
+                if ".".join(path) not in seeds
+            ]
+            for name, file in self.editables.items()
+            if isinstance(file, PythonSource) and name not in self.templates
+        }
+
     def for_import(self, parameters: Values) -> dict[str, bytes]:
         """Return the templates with any values, so that a model that reads them can be imported."""
         missing = {field: 1 for field in self.fields if value_at(parameters, field) is None}

@@ -14,7 +14,7 @@ from typing import Any
 from quorumlab.sim_core.model_process.calling.arguments import converted
 from quorumlab.sim_core.model_process.calling.literals import Parsed, items_of
 from quorumlab.sim_core.model_process.nested import REPLACE, key_text
-from quorumlab.sim_core.user_models.edits.defaults import Path, Values
+from quorumlab.sim_core.user_models.edits.defaults import MAX_CHARACTERS, MAX_VALUES, Path, Values
 from quorumlab.sim_core.user_models.edits.document import Document, Edits, is_same
 from quorumlab.sim_core.user_models.edits.text import Text, spliced
 
@@ -50,6 +50,21 @@ class PythonSource(Document):
                     self._scan(parsed, next(ast.iter_child_nodes(parsed.tree.body[0])), path, start)
         updated = [tuple(each["path"]) for each in constants if each.get("is_updated")]
         super().__init__(name, Text(source, encoding), values, conflicts, updated)
+        self._updated = updated
+
+    def constants(self, changes: Mapping[str, Any]) -> list[tuple[Path, str]]:
+        """Return the `ascii` of each literal that should last through a run with these changes.
+
+        Dictionaries are taken apart. Initial values and large tables are left out.
+        """
+        edits = dict(self._edits(changes, self._values, ()))
+        return [
+            (path, text)
+            for path, value in _parts(self._values, edits, ())
+            if value is not COMPUTED
+            and not any(path[: len(each)] == each for each in (*self._updated, *self._conflicts))
+            and len(text := ascii(value)) <= MAX_CHARACTERS
+        ]
 
     def _scan(self, parsed: Parsed, node: ast.AST, path: Path, offset: int) -> None:
         """Note the spans of a dictionary's values, so that the others keep their text."""
@@ -88,6 +103,16 @@ class PythonSource(Document):
                 raise self._refusal(path, "Python has no literal for this value. Use another")
             new += [(start, end, text) for start, end in self._spans[path]]
         return spliced(self._text.body, new)
+
+
+def _parts(value: Any, edits: Edits, path: Path) -> Iterator[tuple[Path, Any]]:
+    """Yield the paths and values of what is no dictionary, after some edits."""
+    value = edits.get(path, value)
+    if not isinstance(value, dict):
+        yield path, value
+    elif not path or len(value) <= MAX_VALUES:
+        for key, part in value.items():
+            yield from _parts(part, edits, (*path, key if type(key) is str else key_text(key)))
 
 
 def _python(value: Any) -> str:

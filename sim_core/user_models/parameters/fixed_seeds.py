@@ -1,22 +1,25 @@
 """Apply the setting `fixed_seeds` to one run: vary the seeds that all replicates would share, or keep them.
 
-A fixed seed has a *place*: a key such as `parameters.layout_seed`, or a line such as `land.py:7`.
+A fixed seed has a *place*: a key such as `parameters.layout_seed`, or a statement such as `land.py:make.rng`
+(`model_process/seed_places.py`).
 
     fixed_seeds     each fixed seed is
     null            refused, if there are replicates (`shared_seeds.py`)
     keep            kept
     vary            replaced by a seed that is derived from it and from the run's seed
-    [land.py:7]     kept at these places, and replaced at all others
+    [PLACE, ...]    kept at these places, and replaced at all others
 
 Parameters are replaced here, so that commands and compiled code get the new seeds too. The model's process
-replaces the seeds of lines (`model_process/seed_calls.py`).
+replaces the seeds of statements (`model_process/seed_calls.py`).
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.nested import with_values
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.model_process.seed_calls import varied
@@ -39,8 +42,9 @@ def seeds_in_parameters(settings: Stored) -> Iterator[tuple[str, int]]:
     binding = settings.get("binding") or {}
     seeded = [*filter(None, [binding.get("seed_parameter")]), *binding.get("further_seeds", ())]
     replaced = [] if FURTHER_PLACES in binding.get("corrections", ()) else seeded
+    others = (*replaced, *binding.get("unlike_seeds", ()), *settings.get("not_seeds", ()))
     for path, value in leaves(parameters_of(settings)):
-        if type(value) is not int or path in (*replaced, *binding.get("unlike_seeds", ())):
+        if type(value) is not int or path in others:
             continue
         is_like_a_seed = has_usual_name(path) or LIKE_A_SEED.fullmatch(path.rpartition(".")[2])
         if is_like_a_seed or path in (settings.get("further_seeds") or ()):
@@ -54,12 +58,30 @@ def kept_places(settings: ExternalSettings) -> list[str] | None:
     return [] if settings.fixed_seeds == "vary" else list(settings.fixed_seeds or ())
 
 
+def expect_no_lines(settings: ExternalSettings) -> None:
+    """Refuse a place that is a line number. Stored experiments may have those, since their code is frozen.
+
+    Raises:
+        ConfigurationError: there is one.
+    """
+    for place in kept_places(settings) or ():
+        if re.fullmatch(r".+:\d+", place):
+            raise ConfigurationError(
+                f"{place} is a line number, which a new comment would move to another seed. "
+                "Name the statement, as in land.py:make.rng for `rng = ...` in the function make",
+                key="fixed_seeds",
+                advice="To see the names of your seeds, run once with fixed_seeds=null",
+            )
+
+
 def chosen_seeds(settings: ExternalSettings, seed: int) -> dict[str, int]:
     """Return what each of the `seeds_in_parameters` is in the run with this seed, if any seeds vary."""
     kept = kept_places(settings)
     if kept is None:
         return {}
-    stored = settings.model_dump(include={"parameters", "classes", "binding", "further_seeds"})
+    stored = settings.model_dump(
+        include={"parameters", "classes", "binding", "further_seeds", "not_seeds"}
+    )
     return {
         path: value if f"parameters.{path}" in kept else varied(value, seed)
         for path, value in seeds_in_parameters(stored)

@@ -7,7 +7,7 @@ for the setting `fixed_seeds` (`fixed_seeds.py`). A shared seed shows in two way
 
 - `in_settings`: a parameter is named like a seed, at any depth, and has the same value in all replicates.
   This also covers commands and compiled code.
-- `in_runs`: a line gives a generator the same seed in all replicates. Each run of a Python model notes
+- `in_runs`: a statement gives a generator the same seed in all replicates. Each run of a Python model notes
   such seeds in its details (`model_process/seed_notes.py`). A trial gets these notes before the
   runs (`trials/seeds.py`), and `tasks/guards/shared_seeds.py` looks at those of the runs themselves.
 
@@ -30,6 +30,7 @@ from quorumlab.sim_core.model_process.seed_notes import CALLED_FROM, NUMBA
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.parameters.fixed_seeds import parameters_of, seeds_in_parameters
 from quorumlab.sim_core.user_models.parameters.given import leaves
+from quorumlab.sim_core.user_models.settings.stamp import has_current_stamp
 
 Notes = Mapping[str, Sequence[Any]]
 """The first seeds of each site in one run."""
@@ -44,7 +45,7 @@ OF_EARLIER_RELEASES = (
 """The warnings that earlier releases have stored in bindings and runs."""
 LARGE = 10**9
 REPEATED_SHARE = 0.1
-"""If more of the large seeds of a line repeat, they come from the clock or from a short list."""
+"""If more of the large seeds of a statement repeat, they come from the clock or from a short list."""
 
 
 def in_settings(points: Sequence[PointSeeds]) -> list[str]:
@@ -62,7 +63,7 @@ def in_settings(points: Sequence[PointSeeds]) -> list[str]:
 
 
 def in_runs(points: Sequence[PointSeeds], least: int = 2, known: Collection[str] = ()) -> list[str]:
-    """Return the lines that have given the same seed to a generator in at least so many replicates.
+    """Return the places that have given the same seed to a generator in at least so many replicates.
 
     The seeds of factors are left out, and so are those of the `known` keys, which are named already.
     """
@@ -85,11 +86,35 @@ def in_runs(points: Sequence[PointSeeds], least: int = 2, known: Collection[str]
         together |= runs
     sites = {site: None for runs in groups for notes in runs.values() for site in notes}
     shared = (site for runs in (*groups, together) for site in _shared(runs.values(), least))
-    return list(dict.fromkeys(_line_of(site, sites) for site in dict.fromkeys(shared)))
+    return list(dict.fromkeys(_place_of(site, sites) for site in dict.fromkeys(shared)))
+
+
+def lacks_seed(point: PointSeeds) -> bool:
+    """Return whether a point has replicates of a command that gets no seed, and is not declared to need none.
+
+    Such a command may seed itself from the clock, and its replicates are then copies of a few runs.
+    `fixed_seeds` also reaches the Pythons that a command starts, so with it only the runs can tell.
+    Experiments of earlier releases may be finished as they began.
+    """
+    settings = point.settings
+    binding = settings.get("binding") or {}
+    if (
+        binding.get("kind") != "command"
+        or point.n_replicates < 2
+        or not has_current_stamp(settings)
+    ):
+        return False
+    is_declared = settings["seed_type"] == "own" or settings["comparison"]["deterministic"]
+    is_passed = binding["seed_parameter"] or binding["further_seeds"]
+    if is_declared or is_passed or any(seeds_in_parameters(settings)):
+        return False
+    if settings["fixed_seeds"] is None:
+        return True
+    return bool(point.details) and not any("own_seeds" in each for each in point.details)
 
 
 def unmet_places(points: Sequence[PointSeeds]) -> list[str]:
-    """Return the places in `fixed_seeds` that have no seed, as after an edit that has moved a line."""
+    """Return the places in `fixed_seeds` that have no seed, as after an edit that has renamed a variable."""
     listed = (point.settings.get("fixed_seeds") for point in points)
     wanted = {place for each in listed if isinstance(each, list | tuple) for place in each}
     if not (wanted and any(point.details for point in points)):
@@ -98,11 +123,11 @@ def unmet_places(points: Sequence[PointSeeds]) -> list[str]:
 
 
 def places_of(points: Sequence[PointSeeds]) -> list[str]:
-    """Return the keys and lines of all seeds that the model's parameters or its code have set."""
+    """Return the keys and places of all seeds that the model's parameters or its code have set."""
     keys = (f"parameters.{path}" for p in points for path, _ in seeds_in_parameters(p.settings))
     sites = {site for p in points for details in p.details for site in details.get("own_seeds", ())}
-    lines = (line for site in sorted(sites) for line in site.split(CALLED_FROM) if site != NUMBA)
-    return list(dict.fromkeys([*keys, *lines]))
+    places = (each for site in sorted(sites) for each in site.split(CALLED_FROM) if site != NUMBA)
+    return list(dict.fromkeys([*keys, *places]))
 
 
 def refusal(places: Sequence[str]) -> Doubt:
@@ -118,6 +143,10 @@ def refusal(places: Sequence[str]) -> Doubt:
         advice += (
             f" To keep only some and vary the others, list them, as in 'fixed_seeds=[{places[0]}]'."
         )
+    keys = [place for place in places if place.startswith("parameters.") and ":" not in place]
+    if keys:  # first, because `vary` would turn a count into a huge number
+        name = keys[0].removeprefix("parameters.")
+        advice = f"If {name} is no random seed, but a count for example, set 'not_seeds=[{name}]'. {advice}"
     return Doubt(
         SHARED_SEED,
         "All replicates share the seed in {subjects}, so intervals and p-values would leave out the "
@@ -165,11 +194,11 @@ def _shared(runs: Iterable[Notes], least: int) -> Iterator[str]:
             yield site
 
 
-def _line_of(site: str, sites: Collection[str]) -> str:
-    """Return the line of a site's call, or its caller if several lines call the same helper."""
-    lines = site.split(CALLED_FROM)
-    others = {line for other in sites if other != site for line in other.split(CALLED_FROM)}
-    return next((line for line in lines if line not in others), lines[0])
+def _place_of(site: str, sites: Collection[str]) -> str:
+    """Return the place of a site's call, or its caller if several places call the same helper."""
+    places = site.split(CALLED_FROM)
+    others = {place for other in sites if other != site for place in other.split(CALLED_FROM)}
+    return next((place for place in places if place not in others), places[0])
 
 
 def _factors(points: Sequence[PointSeeds]) -> list[set[str]]:

@@ -165,6 +165,9 @@ def prepared_request(
         request["intervention"] = {"step": step, "apply": function, "values": values}
     if edits:
         request |= {"edits": edits, "has_edits": True}
+        files = loaded.edited_files(settings, binding.kind)
+        if binding.is_python:
+            request["file_constants"] = files.constants(loaded.call(settings).parameters, seeds)
     if binding.kind == "script":
         files = loaded.edited_files(settings, binding.kind)
         request["notebook"] = files.notebook and edits.pop(files.notebook).decode()

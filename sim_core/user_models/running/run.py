@@ -45,10 +45,12 @@ from quorumlab.sim_core.model_interface.evidence import (
     SeparateProcess,
 )
 from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
+from quorumlab.sim_core.model_interface.reassigned import REASSIGNED, reassignment
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.runs.files.run_files import PRINTED
+from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.records.conditions import tables_of_conditions
 from quorumlab.sim_core.settings.metrics.names import stored_name
 from quorumlab.sim_core.text.doubts import Doubt
@@ -348,9 +350,15 @@ class ExternalRun(SeparateProcess):
                 advice="Open it by a relative path. If the model does not need it, take it out of "
                 "parameter_file or templates",
             )
+        reassigned = done.get("reassigned", {})
+        for path, place in reassigned.items():
+            if part_at(self._call.parameters, path) is not ABSENT:
+                raise ModelFailed(reassignment(f"parameters.{path}", place))
         is_lasting = self._binding.kind == "program" or "holds_files" in done
         collected = self._folder.at_end(opened, is_lasting=is_lasting)
         details: Details = {"seed": self._seed, "used": self._folder.used}
+        if reassigned:
+            details[REASSIGNED] = {f"parameters.{path}": at for path, at in reassigned.items()}
         if self._draws_nothing(done):
             details["draws_nothing"] = True
         if source := done.get("source"):

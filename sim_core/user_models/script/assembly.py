@@ -27,7 +27,7 @@ from textwrap import indent
 from types import ModuleType
 from typing import NamedTuple
 
-from quorumlab.sim_core.model_process import command_seeds, hooks, protocol, seed_calls
+from quorumlab.sim_core.model_process import command_seeds, hooks, protocol, seed_calls, seed_places
 from quorumlab.sim_core.model_process.calling import (
     intervention,
     lazy_annotations,
@@ -57,6 +57,7 @@ VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "
 MODULES = (
     starting,
     seeding,
+    seed_places,
     seed_calls,
     command_seeds,
     editing,

@@ -40,11 +40,11 @@ FixedSeeds = Literal["vary", "keep"] | tuple[str, ...]
 
 def _as_fixed_seeds(given: object) -> object:
     places = given if isinstance(given, list | tuple) else [None]
-    are_places = all(re.fullmatch(r"[^/\\]+:\d+|parameters\..+", str(each)) for each in places)
+    are_places = all(re.fullmatch(r"[^/\\]+:[\w.@]+|parameters\..+", str(each)) for each in places)
     if not (are_places or given in (None, "vary", "keep")):
         raise ValueError(
-            "expected vary, keep, or a list of the lines and keys whose seeds stay, "
-            "such as [land.py:7,parameters.layout_seed]"
+            "expected vary, keep, or a list of the places and keys whose seeds stay, "
+            "such as [land.py:make.rng,parameters.layout_seed]"
         )
     return given
 
@@ -182,17 +182,21 @@ class ExternalSettings(ModelSettings):
     seed_parameter: str | None = None
     """The parameter that takes the seed, such as `config.run_number`. quorumlab detects the usual
     names by itself."""
-    seed_type: Literal["int", "int31", "numpy", "random", "random_state"] | None = None
+    seed_type: Literal["int", "int31", "numpy", "random", "random_state", "own"] | None = None
     """The form in which the model gets its seed: as an integer below 2**32 or 2**31, a NumPy
     `Generator`, a `random.Random` or a `RandomState`. By default, quorumlab follows the parameter's
-    annotation, or else passes an integer."""
+    annotation, or else passes an integer. A command that gets no seed is refused if it has replicates,
+    unless `own` says that it seeds itself differently at every start."""
     further_seeds: Added[Texts | None] = None
     """Further parameters that each get a seed of their own. The default is the parameters that have
     a usual name for a seed."""
+    not_seeds: Added[Texts] = ()
+    """The parameters that are named like seeds but are something else, such as `[infection_seed]` for
+    a number of first cases. They always keep their values."""
     fixed_seeds: Added[Annotated[FixedSeeds | None, BeforeValidator(_as_fixed_seeds)]] = None
     """What happens to a seed that the model's code or a parameter fixes, such as
     `np.random.seed(42)`. With `vary`, each replicate gets its own seed in its place. With `keep`, it
-    stays. A list such as `[land.py:7]` names the lines or keys whose seeds stay, while all others
+    stays. A list such as `[land.py:make.rng]` names the places or keys whose seeds stay, while all others
     vary. By default, quorumlab refuses a seed that replicates would share."""
     stop_when: Added[Annotated[str | None, AfterValidator(_naming_an_attribute)]] = None
     """The attribute with which a model that takes steps ends its run, such as `done` or `not

@@ -55,6 +55,15 @@ FORMS = {
     "a notebook": ("model.ipynb", "SEED = 0\n{call}\nprint('x:', repr(float(x)))\nprint('noise:', SEED)\n"),
 }  # fmt: skip
 """The model's name and its source. `time.sleep` ends the trial before the runs."""
+SCOPES = {
+    "a function": "simulate.",
+    "a helper": "draw.",
+    "a constructor": "Model.__init__.",
+    "a late step": "Model.step.",
+}
+WORDS = dict.fromkeys(("random.seed", "np.random.seed", "Random.seed", "RandomState.seed"), "seed")
+WORDS |= {"imported seed": "start", "Mesa": "model"}
+"""What the statement with the seed assigns or calls, unless that is `x`."""
 REFUSAL = "All replicates share the seed in"
 
 
@@ -86,17 +95,15 @@ class Fixed(NamedTuple):
         if self.form == "a helper":
             files["helper.py"] = f"{IMPORTS}def draw():\n    {call}\n    return x\n"
         ((name, text),) = [each for each in files.items() if call in each[1]]
-        line = text[: text.index(call)].count("\n") + 1
         if self.form == "a notebook":
             cell = {"cell_type": "code", "metadata": {}, "source": text, "outputs": []}
             files[name] = json.dumps({"cells": [cell], "metadata": {}, "nbformat": 4})
-            line = f"cell1:{line}"
         for each, content in files.items():
             Path(each).write_text(content)
         words = ["--model", model, f"experiment.replicates={self.replicates}"]
         if "Model" in model:
             words += ["simulation.steps=8", "checkpoint.every=3"]
-        return words, f"{name}:{line}"
+        return words, f"{name}:{SCOPES.get(self.form, '')}{WORDS.get(self.call, 'x')}"
 
     def by_hand(self, seeds):
         call = indent(CALLS[self.call].format("given"), "    ")

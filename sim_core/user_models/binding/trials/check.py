@@ -111,8 +111,7 @@ class Check:
         has_seed = self._binding.seed_parameter or self._binding.further_seeds
         if self._binding.kind == "command" and not has_seed:
             details["gets_no_seed"] = True
-        may_compare = details.get("reproducible") is not False
-        if self._settings.collect.reporters is not None and may_compare:
+        if self._settings.collect.reporters is not None:
             warnings = [each.to_json() for each in self._by_reporters(ask, seconds)]
             details["warnings"] = [*details.get("warnings", ()), *warnings]
         return details

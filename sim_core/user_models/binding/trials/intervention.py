@@ -14,11 +14,13 @@ from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.model_process.protocol import APPLY
+from quorumlab.sim_core.model_process.protocol import APPLY, Values
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.early_warnings import note_early, warn_early
 from quorumlab.sim_core.user_models.binding.trials.first_steps import QUIET_SECONDS
 from quorumlab.sim_core.user_models.binding.trials.memory import Trials
+from quorumlab.sim_core.user_models.parameters.expected import expected_in, for_other_type
+from quorumlab.sim_core.user_models.parameters.given import leaves
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
@@ -33,6 +35,8 @@ class Tried(NamedTuple):
     objection: str | None = None
     enums: Sequence[str] = ()
     """The paths of the attributes that hold enums."""
+    signature: Values | None = None
+    """That of its function, or one whose defaults are the present values of its attributes."""
 
 
 def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
@@ -78,6 +82,28 @@ def expect_fitting(settings: ExternalSettings, loaded: LoadedModel, trials: Tria
         tried = _tried(settings, loaded, trials, [values[path] for path in tried.enums])
     if tried.objection:
         raise ConfigurationError(loaded.checkout.as_original(tried.objection), subjects=(SECTION,))
+    for path, value in leaves(values_of(settings.intervention)):
+        expected = expected_in(tried.signature or {}, path.split("."))
+        if isinstance(value, str) and (remedy := for_other_type(value, expected)):
+            raise ConfigurationError(
+                f"the model would get the string {value!r}. {remedy}",
+                key=f"{SECTION}.{path}",
+                code="string-for-other-type",
+            )
+
+
+def signature_of_intervention(
+    settings: ExternalSettings, loaded: LoadedModel, trials: Trials
+) -> Values:
+    """Return the `signature` that the trial of an intervention shows, if it shows one.
+
+    Raises:
+        ConfigurationError: the intervention does not fit the model.
+    """
+    tried = _tried(settings, loaded, trials)
+    if tried.objection:
+        raise ConfigurationError(loaded.checkout.as_original(tried.objection), subjects=(SECTION,))
+    return tried.signature or {}
 
 
 def _assigned(settings: ExternalSettings) -> dict[str, Any]:

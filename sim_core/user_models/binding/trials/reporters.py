@@ -15,7 +15,8 @@ reporters too. For example, with
         return model.random.choice(model.people).wealth
 
 the two repeats end with different generators. The run is then repeated with each reporter alone, and
-the error names `sampled_wealth`.
+the error names `sampled_wealth`. A value that also differs between runs without reporters, such as a
+measured time, is left out, and all others are still compared.
 """
 
 from __future__ import annotations
@@ -41,6 +42,9 @@ from quorumlab.sim_core.user_models.settings.intervention import STEP
 LOG = BothLoggers("quorumlab.experiment")
 TRIAL_STEPS = 3
 TRIAL_SECONDS = 10.0
+CONFIRMATIONS = 4
+"""How often a difference must recur. A value that varies by itself may take only two values."""
+COURSE = "the generators and the number of steps"
 READ_ONLY = (
     "Make it read-only: use sorted(items) for items.sort(), and a generator of its own such as "
     "random.Random(0)"
@@ -139,33 +143,55 @@ def effects_of_reporters(
         ModelFailed: a reporter draws the model's random numbers, or changes it.
     """
 
-    def state_with(names: Sequence[str]) -> Values:
+    def found_with(names: Sequence[str]) -> Values:
         (response,) = ask(request | {"task": "reporters", "called": names})
         return response["found"]
 
+    def changed_with(names: Sequence[str]) -> set[str]:
+        state = _state_in(found_with(names))
+        return {name for name in state | without if state.get(name) != without.get(name)}
+
     try:
-        without = state_with([])
-        if state_with(without["names"]) == without:
-            return []
-        if state_with([]) != without:
-            return [_unchecked("two runs without them differ too")]
+        first = found_with([])
+        names = first["names"]
+        without = _state_in(first)
+        differing = changed_with(names)
+        changed = set(differing)
+        for _ in range(CONFIRMATIONS):
+            if changed:
+                changed -= changed_with([])
+            if changed:
+                changed &= changed_with(names)
+        if not changed:
+            return _about_varying(differing, without) if differing else []
     except (ModelFailed, RunTimeout) as error:
         return [_unchecked("a repeat failed: " + error.problem.partition("\n")[0])]
 
     def has_effect_alone(name: str) -> bool:
         try:
-            return state_with([name]) != without
+            return not changed.isdisjoint(changed_with([name]))
         except (ModelFailed, RunTimeout) as error:  # it may need another reporter
             LOG.info("the reporter %s cannot be tried alone: %s", name, error)
             return False
 
-    names = without["names"]
     culprits = names if len(names) == 1 else list(filter(has_effect_alone, names))
     which = " and ".join(culprits) or " or ".join(names)
     raise ModelFailed(
         f"{REPORTERS_KEY}: calling {which} draws random numbers or changes the model, so the "
         f"results would not be the model's own. {READ_ONLY}"
     )
+
+
+def _state_in(found: Values) -> Values:
+    return {COURSE: found["course"], **found["results"]}
+
+
+def _about_varying(varying: set[str], state: Values) -> list[Doubt]:
+    """Say which parts of the state differ between runs anyway, and so show nothing about the reporters."""
+    if COURSE in varying or state.keys() - {COURSE} <= varying:
+        return [_unchecked("two runs without them differ too")]
+    text = "The check of the reporters leaves out what varies without them too: {subjects}"
+    return [Doubt("reporters-partly-checked", text, tuple(sorted(varying)))]
 
 
 def _unchecked(reason: str) -> Doubt:

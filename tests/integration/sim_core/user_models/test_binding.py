@@ -112,7 +112,7 @@ def test_runs_from_before_init_are_reused_after_it():
 @pytest.mark.parametrize("printed", ["got: 3", '{"got": 3, "error": 0.05}'], ids=["text", "json"])
 def test_command_without_braces_that_prints_results_is_no_program(printed):
     write({"sim.sh": f"echo '{printed}'"})
-    found = ran("--model", "sh sim.sh")
+    found = ran("--model", "sh sim.sh", "seed_type=own")
     assert found.values("got") == [3, 3]
     assert found.binding["model"] == "sh sim.sh, as a shell command (guessed)"
     assert found.warnings == []
@@ -127,7 +127,7 @@ def test_command_that_answers_a_request_is_a_program_unless_run_as_says_otherwis
         assert (found.values("got"), found.warnings) == (list(SEEDS), [])
         assert found.binding["model"].endswith(f"answers requests in JSON{guessed}")
     write({"both.sh": 'read request\necho \'{"done": true, "metrics": {"got": 1}, "other": 2}\''})
-    found = ran("--model", "sh both.sh", "run_as=command")
+    found = ran("--model", "sh both.sh", "run_as=command", "seed_type=own")
     assert found.values("other") == [2, 2]
     assert found.binding["model"] == "sh both.sh, as a shell command"
 
@@ -157,6 +157,6 @@ def test_trial_changes_no_file_outside_the_project(tmp_path, statement):
 @pytest.mark.parametrize(("run_as", "n_trials"), [("null", 1), ("command", 0)])
 def test_trial_of_a_command_is_announced_and_can_be_skipped(tmp_path, run_as, n_trials):
     write({"sim.sh": f"echo ran >> {tmp_path}/log.txt\necho 'x: 1'"})
-    done = attempt("--model", "sh sim.sh", "check_seed=false", f"run_as={run_as}")
+    done = attempt("--model", "sh sim.sh", "check_seed=false", "seed_type=own", f"run_as={run_as}")
     assert done.err.count("run_as=command skips that") == n_trials
     assert (tmp_path / "log.txt").read_text().split() == ["ran"] * (2 + n_trials)

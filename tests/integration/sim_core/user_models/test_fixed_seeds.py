@@ -47,15 +47,18 @@ def by_script(run):
     ids=["generators", "libraries"],
 )
 def test_each_call_is_seen_and_varied(names):
-    lines = [f"    {CALLS[name].format(42)}; found['x{n}'] = x\n" for n, name in enumerate(names)]
-    head = f"{fixed_seeds.IMPORTS}def simulate(seed=0):\n    found = {{}}\n"
-    write({"m.py": f"{head}{''.join(lines)}    return found\n"})
-    assert f"{REFUSAL} m.py:5" in attempt(*MODEL).err
+    parts = [
+        f"def x{n}():\n    {CALLS[name].format(42)}; return x\n" for n, name in enumerate(names)
+    ]
+    found = ", ".join(f"x{n}=x{n}()" for n in range(len(names)))
+    main = f"def simulate(seed=0):\n    return dict({found})\n"
+    write({"m.py": f"{fixed_seeds.IMPORTS}{''.join(parts)}{main}"})
+    assert f"{REFUSAL} m.py:x0." in attempt(*MODEL).err
     done = ran(*MODEL, "fixed_seeds=vary")
     assert done.warnings == []
     given = [42, *(varied(42, seed) for seed in SEEDS)]
-    every_line = ",".join(f"m.py:{5 + n}" for n in range(len(names)))
-    kept = ran(*MODEL, f"fixed_seeds=[{every_line}]")  # a line without a seed would be refused
+    places = (f"m.py:x{n}.{fixed_seeds.WORDS.get(name, 'x')}" for n, name in enumerate(names))
+    kept = ran(*MODEL, f"fixed_seeds=[{','.join(places)}]")  # one without a seed would be refused
     for n, name in enumerate(names):
         expected = []
         for seed in given:
@@ -99,7 +102,7 @@ def test_seed_in_a_pool_of_the_model_is_refused_and_varied(start):
                 return {"x": sum(pool.map(one, [41, 42])), "noise": seed}
     """
     write({"m.py": source.replace("START", start)})
-    assert f"{REFUSAL} m.py:4" in attempt(*MODEL).err
+    assert f"{REFUSAL} m.py:one.return" in attempt(*MODEL).err
     expected = [sum(random.Random(varied(n, seed)).random() for n in (41, 42)) for seed in SEEDS]
     found = ran(*MODEL, "fixed_seeds=vary")
     assert (found.values("x"), found.warnings) == (expected, [])
@@ -116,11 +119,11 @@ def test_seed_in_the_python_of_a_command_is_refused_and_both_ways_on_are_right()
     """
     write({"m.py": source})
     command = ("--model", "python m.py {seed}")
-    assert f"{REFUSAL} m.py:3, m.py:4," in attempt(*command).err
+    assert f"{REFUSAL} m.py:x, m.py:y," in attempt(*command).err
     assert ran(*command, "fixed_seeds=keep").values("x") == [random.Random(42).random()] * len(
         SEEDS
     )
-    done = ran(*command, "fixed_seeds=[m.py:3]")
+    done = ran(*command, "fixed_seeds=[m.py:x]")
     assert done.warnings == []
     assert done.values("x") == [random.Random(42).random()] * len(SEEDS)
     assert done.values("y") == [np.random.default_rng(varied(7, seed)).random() for seed in SEEDS]
@@ -147,7 +150,7 @@ def test_pythons_of_a_command_keep_their_own_modules_and_unseeded_generators():
 def test_late_seed_stops_the_runs_and_is_never_reported():
     write({"m.py": LATE})
     words = (*MODEL, "experiment.replicates=200")
-    assert f"{REFUSAL} m.py:4," in attempt(*words, "experiment.name=late").err
+    assert f"{REFUSAL} m.py:simulate.return," in attempt(*words, "experiment.name=late").err
     states = quorumlab.load("late").runs["state"].value_counts().to_dict()
     assert states.keys() == {"quarantined", "planned"}
     for again in (
@@ -169,7 +172,7 @@ def test_points_with_their_own_seeds_share_a_fixed_one():
         "design.factors={parameters.size: {low: 1, high: 9}}",
     )
     done = attempt(*MODEL, *design, "design.seed_per_point=true", "experiment.replicates=1")
-    assert f"{REFUSAL} m.py:4," in done.err
+    assert f"{REFUSAL} m.py:simulate.return," in done.err
 
 
 def test_one_seed_stays_while_the_others_vary():
@@ -183,7 +186,7 @@ def test_one_seed_stays_while_the_others_vary():
             return {"land": land, "weather": weather, "other": make(43), "own": make(seed)}
     """})  # fmt: skip
     refused = attempt(*MODEL).err
-    assert f"{REFUSAL} m.py:5, m.py:6, m.py:7," in refused
+    assert f"{REFUSAL} m.py:simulate.land, m.py:simulate.weather, m.py:simulate.return," in refused
     (advice,) = shlex.split(re.search(r"as in (.*)\.$", refused)[1])
     done = ran("-m", *MODEL, "parameters.size=1,2", advice, name="one")
     assert done.values("land") == 4 * [random.Random(42).random()]
@@ -192,8 +195,57 @@ def test_one_seed_stays_while_the_others_vary():
     assert done.values("own") == 2 * [random.Random(seed).random() for seed in SEEDS]
     assert done.warnings == []
     assert by_script(done.runs[1]).items() <= done.runs[1]["metrics"].items()
-    moved = attempt(*MODEL, "fixed_seeds=[m.py:4]")
-    assert (moved.code, "no run has set a seed in m.py:4" in moved.err) == (2, True)
+    moved = attempt(*MODEL, "fixed_seeds=[m.py:simulate.hill]")
+    assert (moved.code, "no run has set a seed in m.py:simulate.hill" in moved.err) == (2, True)
+
+
+LANDSCAPE = """\
+import random
+def simulate(size=1):
+    {0} = random.Random(7); rain = {0}.random()
+    {1} = random.Random(7)
+    return {{"rain": rain, "height": {1}.random()}}
+"""
+
+
+@pytest.mark.parametrize(
+    ("names", "kept"), [(("weather", "land"), "land"), (("rng", "rng"), "rng@2of2")]
+)
+def test_comments_and_layout_do_not_move_a_kept_seed(names, kept):
+    source = LANDSCAPE.format(*names)
+    write({"m.py": source})
+    words = (*MODEL, f"fixed_seeds=[m.py:simulate.{kept}]")
+    ran(*words, "experiment.replicates=1", name="a")
+    edited = source.replace("; ", "\n    ").replace("Random(7)", "Random(\n        7,\n    )")
+    write({"m.py": f"# Rain on a fixed landscape.\n{edited}"})
+    done = ran(*words, name="a")
+    assert "(1 reused)" in done.said
+    assert done.values("height") == 2 * [random.Random(7).random()]
+    assert done.values("rain") == [random.Random(varied(7, seed)).random() for seed in SEEDS]
+
+
+def test_further_statement_of_the_same_name_does_not_take_over_a_kept_place():
+    source = LANDSCAPE.format("rng", "rng")
+    write({"m.py": source.replace(":\n", ":\n    rng = random.Random(1)\n")})
+    done = attempt(*MODEL, "fixed_seeds=[m.py:simulate.rng@2of2]")
+    assert (done.code, "m.py:simulate.rng@3of3" in done.err) == (2, True)
+
+
+@pytest.mark.parametrize("line", ["m.py:4", "m.ipynb:cell1:4"])
+def test_line_number_is_refused_as_a_place(line):
+    write({"m.py": LATE})
+    done = attempt(*MODEL, f"fixed_seeds=[{line}]")
+    assert (done.code, f"{line} is a line number" in done.err) == (2, True)
+
+
+def test_stored_experiment_that_keeps_a_line_opens_and_replays(monkeypatch):
+    write({"m.py": LANDSCAPE.format("weather", "land")})
+    with monkeypatch.context() as earlier:
+        earlier.setattr("quorumlab.sim_core.user_models.binder.expect_no_lines", lambda _: None)
+        done = ran(*MODEL, "fixed_seeds=[m.py:4]", name="old")
+    write({"m.py": "# The stored version has its own lines."})
+    assert quorumlab.load("old").runs["height"].tolist() == 2 * [random.Random(7).random()]
+    assert call("replay", done.keys[1]).code == 0
 
 
 def test_methods_state_that_the_seed_was_kept():
@@ -343,4 +395,4 @@ def test_seed_is_seen_in_the_run_that_first_imports_an_unknown_library():
     )
     path = f"hydra.job.env_set.PYTHONPATH={Path('../site-packages').resolve()}"
     done = attempt(*MODEL, path, "isolation=reimport", "experiment.replicates=2")
-    assert f"{REFUSAL} m.py:5" in done.err
+    assert f"{REFUSAL} m.py:simulate.return" in done.err

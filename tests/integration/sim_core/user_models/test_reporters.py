@@ -178,6 +178,39 @@ def test_reporter_with_an_effect_is_an_error_that_names_it(project, model, file,
         project.run(model, f"collect.reporters={file}", *steps, is_checked=True)
 
 
+TIMED = """
+    import time
+    class Queue:
+        def __init__(self):
+            self.queue, self.served = [9, 1, 5, 3], 0
+        def step(self):
+            self.served = self.queue.pop(0)
+        def metrics(self):
+            return {"served": self.served, "elapsed": time.perf_counter()}
+    def simulate():
+        return {"elapsed": time.perf_counter(), "queue": [9, 1, 5]}
+"""
+
+
+@pytest.mark.parametrize(
+    ("words", "queue"),
+    [(("m.py:Queue", "simulation.steps=3"), "model.queue"), (("m.py:simulate",), "model['queue']")],
+    ids=["steps", "call"],
+)
+def test_measured_time_does_not_hide_the_effect_of_a_reporter(tmp_path, monkeypatch, words, queue):
+    monkeypatch.chdir(tmp_path)
+    sorts = f"def least(model):\n    {queue}.sort()\n    return {queue}[0]"
+    reads = f"def least(model):\n    return min({queue})"
+    write({"m.py": TIMED, "sorts.py": sorts, "reads.py": reads})
+    words = ("--model", *words, "experiment.replicates=1")
+    refused = attempt(*words, "collect.reporters=sorts.py")
+    assert refused.code != 0
+    assert "calling least draws random numbers or changes" in refused.out + refused.err
+    done = ran(*words, "collect.reporters=reads.py")
+    assert (done.values("least"), done.warnings) == ([3 if "Queue" in words[1] else 1], [])
+    assert "leaves out what varies without them too: elapsed" in done.said
+
+
 @pytest.mark.parametrize(
     ("model", "expected"),
     [("Diary", {"history": 200}), ("nested", {"served": 4}), ("objects", {"count": 3})],

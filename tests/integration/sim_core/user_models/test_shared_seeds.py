@@ -55,6 +55,9 @@ def unbounded(costs={"random_state": 30, "fertiliser": 50, "limit": float("inf")
 def spread(num_seed=5, n_seed=2, number_of_seed=1, seed=0):
     return {"got": num_seed, "own": seed}
 
+def outbreak(infection_seed=5, seed=3, town={"ward_seed": 2}):
+    return {"ill": infection_seed, "sown": seed, "ward": town["ward_seed"], "noise": random.random()}
+
 def of_object(config):
     return {"got": random.Random(config.seed).random(), "noise": random.random()}
 
@@ -131,6 +134,34 @@ def test_number_in_a_default_that_seeds_nothing_stays(model):
 
 def test_count_is_no_seed():
     assert ran("--model", "seeded.py:spread", "parameters.num_seed=6").warnings == []
+
+
+def test_refusal_offers_that_a_parameter_is_no_seed():
+    words = ("--model", "seeded.py:outbreak")
+    assert "set 'not_seeds=[infection_seed]'" in attempt(*words).err
+    done = ran(*words, "not_seeds=[infection_seed,seed,town.ward_seed]")
+    assert [done.values(name) for name in ("ill", "sown", "ward")] == [[5, 5], [3, 3], [2, 2]]
+    assert done.values("noise") == [random.Random(seed).random() for seed in SEEDS]
+    assert done.warnings == []
+
+
+def test_parameter_that_is_no_seed_stays_while_a_seed_varies():
+    done = ran("--model", "seeded.py:outbreak", "not_seeds=[infection_seed]", "fixed_seeds=vary")
+    assert (done.values("ill"), done.values("ward")) == ([5, 5], [varied(2, s) for s in SEEDS])
+
+
+@pytest.mark.parametrize(
+    ("words", "said"),
+    [
+        (("seeded.py:outbreak", "not_seeds=[infection_sed]"), "infection_seed"),
+        (("seeded.py:outbreak", "not_seeds=[seed]", "seed_parameter=seed"), "names seed too"),
+        (("seeded.py:landscape", "not_seeds=[land_seed,rain_seed]"), f"{SHARED} seeded.py:"),
+    ],
+    ids=["misspelt", "both", "it seeds a generator"],
+)
+def test_wrong_claim_that_a_parameter_is_no_seed_is_refused(words, said):
+    done = attempt("--model", *words)
+    assert (done.code, said in done.err) == (2, True), done.err
 
 
 def test_refusal_depends_on_the_experiment_and_not_on_who_made_the_runs():

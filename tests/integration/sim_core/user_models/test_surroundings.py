@@ -36,7 +36,7 @@ def test_check_does_not_wait_for_a_child_of_the_model(tmp_path, monkeypatch):
 def test_apples_library_has_the_threads_of_the_others(tmp_path, monkeypatch, setting, threads):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("VECLIB_MAXIMUM_THREADS", "8")
-    done = ran("--model", 'echo "threads: $VECLIB_MAXIMUM_THREADS"', setting)
+    done = ran("--model", 'echo "threads: $VECLIB_MAXIMUM_THREADS"', "seed_type=own", setting)
     assert done.values("threads") == [threads] * 2
 
 
@@ -46,5 +46,7 @@ def test_model_has_one_thread_under_every_executor(tmp_path, monkeypatch):
     model = 'echo "threads: $OPENBLAS_NUM_THREADS"'
     assert subprocess.getoutput(model) == "threads: 2"
     for seed, executor in enumerate(("inline", "processes")):
-        done = ran("--model", model, f"executor={executor}", f"experiment.seed={seed}")
+        done = ran(
+            "--model", model, "seed_type=own", f"executor={executor}", f"experiment.seed={seed}"
+        )
         assert done.values("threads") == [1, 1]

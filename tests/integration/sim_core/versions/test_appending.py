@@ -35,7 +35,7 @@ def test_script_that_rewrites_a_file_with_the_same_beginning_does_not_append():
 def test_script_that_appends_keeps_the_rows_of_earlier_commands():
     write({"m.sh": 'echo "$1" >> "all.txt"; echo "result: 1"'})
     for a in (1, 2):
-        results("sh m.sh {a}", f"parameters.a={a}", TWO)
+        results("sh m.sh {a} {seed}", f"parameters.a={a}", TWO)
     assert Path("all.txt").read_text() == "1\n1\n2\n2\n"
 
 

@@ -32,7 +32,7 @@ def test_data_behind_a_link_that_the_model_points_elsewhere_stays():
     write({"job.sh": 'rm -rf data; ln -s "../sets/$1" data; echo "result: $(cat data/in.txt)"'})
     Path("data").symlink_to("../sets/a")
     before = contents("../sets")
-    assert results("sh job.sh {set}", "parameters.set=b", TWO) == ([2, 2], 0)
+    assert results("sh job.sh {set} {seed}", "parameters.set=b", TWO) == ([2, 2], 0)
     assert contents("../sets") == before
     assert Path("data").readlink() == Path("../sets/a")
 

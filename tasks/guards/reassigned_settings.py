@@ -1,0 +1,29 @@
+"""Refuse an experiment that varies a setting which the model's own code replaces.
+
+A run fails by itself if the user has changed such a setting. A run with the default cannot know that it
+is part of a sweep, so it only notes the setting. That matters for a switch: if the model always turns
+it on, the run with `true` finds nothing wrong, and the run with the default `false` gives the same.
+"""
+
+from __future__ import annotations
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
+from quorumlab.sim_core.model_interface.reassigned import REASSIGNED, reassignment
+from quorumlab.sim_core.runs.points.draws import stored_setting
+from quorumlab.tasks.session import Session
+
+
+def expect_swept_settings_kept(session: Session) -> None:
+    """Check the stored runs of an experiment. Call it within `refusing_shared_seeds`.
+
+    Raises:
+        ConfigurationError: a run has replaced a setting in which the runs differ.
+    """
+    if not has_run(session.ledger, session.name, may_have_detail(REASSIGNED)):
+        return
+    rows = session.ledger.runs_of(session.name)
+    places = {key: at for row in rows for key, at in row.details.get(REASSIGNED, {}).items()}
+    for key, place in places.items():
+        if len({repr(stored_setting(row.config, key)) for row in rows}) > 1:
+            raise ConfigurationError(reassignment(key, place), code=REASSIGNED)
