@@ -142,6 +142,7 @@ class ProjectSource(FileConfigSource):
             stream = with_literal_titles(open_yaml(file))
             text = stream.getvalue()
             scalars = plain_scalars(stream)
+            _expect_quoted_options(scalars)
             source = f"{self.scheme()}://{self.path}"
             result = ConfigResult(self.provider, source, OmegaConf.load(stream), {"package": None})
         except (OSError, ValueError, YAMLError, OmegaConfBaseException) as error:
@@ -185,6 +186,15 @@ class ProjectSource(FileConfigSource):
         values = dict(leaves(content, prefix))
         _read.get()[file] = ProjectFile(in_project(file), name, values, keyed)
         return result
+
+
+def _expect_quoted_options(scalars: Iterable[Scalar]) -> None:
+    """Refuse `override /tracking: off`, of which Hydra says only that it is a boolean."""
+    for scalar in scalars:
+        if scalar.is_word and scalar.key.startswith("defaults."):
+            raise ValueError(
+                f'{scalar.source}: write "{scalar.text}" in quotes, to choose that option'
+            )
 
 
 def _programs() -> dict[str, str]:
@@ -238,7 +248,11 @@ def project_files(overridden: Iterable[str] = ()) -> Iterator[None]:
             error.args = (f"{', '.join(names)}: {error}",)
             error.problem = f"{', '.join(names)}: {error.problem}"
         for word in _invalid_words(error, typed):
-            error.args = (f"{str(error).rstrip('.')}. In YAML, {as_quoted_word(word)}",)
+            advice = f"In YAML, {as_quoted_word(word)}"
+            if word.key in groups():
+                choice = f'defaults: [{{override /{word.key}: "{word.text}"}}]'
+                advice = f"To choose this option in a file, write {choice}"
+            error.args = (f"{str(error).rstrip('.')}. {advice}",)
         raise
     finally:
         _read.reset(token)

@@ -70,6 +70,8 @@ MISREAD = {
     "hydra: {job: {env_set: {MODE: 1.10}}}": "1.10",
     GRID % "heating=on,off" + FIGURE % "heating: off": "off",
     "validation: {mode: off}": "off",
+    "tracking: off": "off",
+    "defaults: [{override /tracking: off}]": "off",
     "experiment: {replicates: yes}": "yes",
 }
 AS_MEANT = {
