@@ -37,7 +37,7 @@ ABOUT_OMISSIONS = frozenset(
     (
         *("cells-not-numbers", "data-set-ended", "from-attributes", "many-numbers", "not-kept"),
         *("only-agents", "only-categories", "second-recorder", "unknown-title", "units-differ"),
-        *("mesa-name-missing", "own-tracking"),
+        *("mesa-name-missing", "own-tracking", "left-out"),
     )
 )
 """The codes of what is left out of the results."""

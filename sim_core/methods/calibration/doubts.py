@@ -139,8 +139,8 @@ def _wider_noise(fit: Fit, part: MetricNoise, names: Sequence[str]) -> str:
     if len(settings) > 1:
         change = f"{MORE_SPREAD[part.kind]} for {some(names)} in calibrate.noise"
     return (
-        f"{first}Calibrate with {change}, under a new experiment.name. If the figure `fit` does not "
-        "follow the data, check the model and the priors first"
+        f"{first}Calibrate with {change}, which fits the spread too, under a new experiment.name. "
+        "If the curve of the fit is far from the data, check the model and the priors first"
     )
 
 

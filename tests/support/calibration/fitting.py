@@ -77,6 +77,12 @@ CASES = {
 }
 
 
+def _covered(found, truths):
+    """Return whether each interval covers its truth. One that is withheld counts as a miss."""
+    pairs = zip(found.estimates, truths, strict=True)
+    return [found.has_intervals and e.low <= truth <= e.high for e, truth in pairs]
+
+
 def coverage(case, n_trials, runs):
     """Return how often the 95 % intervals cover a truth from the prior, and their mean width."""
     (simulate, noise), hits, widths = CASES[case], [], []
@@ -87,8 +93,9 @@ def coverage(case, n_trials, runs):
         observed = values if noise == "none" else rng.poisson(values)
         priors = {"a": normal(), "b": normal()}
         found = fitted(simulate, observed, priors, seed=seed, runs=runs, noise=noise, draws=1000)
-        hits.append([e.low <= t <= e.high for e, t in zip(found.estimates, truth[0], strict=True)])
-        widths.append([e.high - e.low for e in found.estimates])
+        hits.append(_covered(found, truth[0]))
+        if found.has_intervals:
+            widths.append([e.high - e.low for e in found.estimates])
     return np.mean(hits, axis=0), np.mean(widths, axis=0)
 
 
@@ -126,5 +133,5 @@ def coverage_of_totals(series, n_trials, runs):
             rows = rows.cumsum(axis=1) if series == "running_total" else rows
             fit.tell(np.array([reader(row, np.inf) for row in rows]))
         found = calibration_of(fit, [])
-        hits.append([e.low <= t <= e.high for e, t in zip(found.estimates, truth[0], strict=True)])
+        hits.append(_covered(found, truth[0]))
     return np.mean(hits, axis=0)

@@ -1,6 +1,5 @@
 """The form of a study: its fields, the experiment that it starts, and its registration."""
 
-import re
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -133,7 +132,7 @@ def test_answer_says_why_a_figure_or_a_threshold_is_left_out(monkeypatch):
     left_out = page.partition("Left out</summary>")[2].partition("</details>")[0]
     for text in left_out, answer_in_prefect().data, " ".join(quorumlab.load("fewer").warnings):
         for key in "figures.a", "thresholds.b":
-            assert re.search(f"{key}: no point has tills 2", text.replace("\\", ""))
+            assert f"{key}: where: no point has tills 2" in text.replace("\\", "")
 
 
 @pytest.mark.usefixtures("prefect_here")
