@@ -9,11 +9,13 @@ from collections.abc import Sequence
 from typing import Any
 
 import altair as alt
+import numpy as np
 import pandas as pd
 
 from quorumlab.dashboard.network_replay import NO_VOTE, Snapshot, Vote
-from quorumlab.dashboard.network_story import CONFIRMED, PENDING, count_of
+from quorumlab.dashboard.network_story import PENDING, count_of
 from quorumlab.sim_core.built_in.engine.traffic.base import Target
+from quorumlab.sim_core.results.series.running_sums import Flags
 
 GREY = "#8a8a8a"
 BLUE = "#0b7fc4"
@@ -31,25 +33,31 @@ BALLOTS = {
 SHAPES = {"honest": "circle", "lying": "triangle-up", "down": "cross", "not joined": "square"}
 GUTTER: dict[str, Any] = {"minExtent": 36, "maxExtent": 36}
 """The same room for each vertical axis keeps the steps of the timeline's charts in line."""
-MAX_LABELS = 20
-"""More confirmed signatures than this get only tooltips."""
+TEXT = "currentColor"
+"""The colour of the page's text, which follows its theme."""
 MAX_NAMED_NODES = 80
+ABOVE = 23
+"""Pixels from a node to its label."""
+NARROW_PLOT = (450, 430)
+"""The pixels that the nodes span in a narrow window."""
 MAX_LINES = 15
 """A committee of up to this size is joined to its proposer. Lines to all nodes would explain nothing."""
 
 
 def draw_timeline(
-    signatures: pd.DataFrame, attacks: Sequence[Target], n_steps: int, step: int | None
+    signatures: pd.DataFrame, attacks: Sequence[Target], n_steps: int, chosen: int | None
 ) -> list[alt.LayerChart]:
     """Return a chart of the attacks, one of the votes on true signatures, and one of those on false ones.
 
-    They stay separate, since Streamlit fits only a single chart to the width of a column.
+    They stay separate, since Streamlit fits only a single chart to the width of a column. Only the
+    `chosen` signature has a label, since many votes end at nearly the same place.
     """
     scale = alt.Scale(domain=[0, n_steps], nice=False, padding=30)
     votes = signatures.assign(
         end=signatures["decided"].astype(float).fillna(n_steps - 1),
         height=signatures["accept"].astype(float).fillna(0),
         count=[count_of(row) for row in signatures.itertuples()],
+        is_chosen=signatures["proposal"] == chosen,
     )
     most = max([1.0, *signatures[["accept", "reject", "abstain"]].astype(float).sum(axis=1)])
     rows = [_attacks(attacks, n_steps, scale)] if attacks else []
@@ -60,8 +68,10 @@ def draw_timeline(
         rows.append(
             _votes(votes[votes["is_true"] == is_true], title, most, scale, is_last=not is_true)
         )
-    if step is not None:
-        now = alt.Chart(pd.DataFrame({"step": [step]})).mark_rule(color=GREY, strokeDash=[4, 3])
+    if chosen is not None:
+        now = alt.Chart(pd.DataFrame({"step": votes["end"][votes["is_chosen"]]})).mark_rule(
+            color=GREY, strokeDash=[4, 3]
+        )
         rows = [row + now.encode(x="step:Q") for row in rows]
     return [row.properties(padding={"top": 6}) for row in rows]
 
@@ -80,8 +90,12 @@ def _attacks(attacks: Sequence[Target], n_steps: int, scale: alt.Scale) -> Any:
     bars = base.mark_bar(color=RED, opacity=0.25).encode(
         x2="end:Q", tooltip=["attack:N", "start:Q", "end:Q"]
     )
-    names = base.mark_text(align="left", dx=4, color=RED).encode(text="attack:N")
-    return alt.layer(bars, names, height=40 + 18 * len(table))
+    # A name that reaches beyond the plot would shrink it, and so shift its steps.
+    is_early = alt.datum.start < n_steps / 2
+    names = base.encode(text="attack:N")
+    early = names.mark_text(align="left", dx=4, color=TEXT).transform_filter(is_early)
+    late = names.mark_text(align="right", dx=-4, color=TEXT).transform_filter(~is_early)
+    return alt.layer(bars, early, late.encode(x="end:Q"), height=40 + 18 * len(table))
 
 
 def _votes(votes: pd.DataFrame, title: str, most: float, scale: alt.Scale, *, is_last: bool) -> Any:
@@ -108,10 +122,12 @@ def _votes(votes: pd.DataFrame, title: str, most: float, scale: alt.Scale, *, is
         ],
     )
     layers = [coloured.mark_rule().encode(x2="step:Q"), coloured.mark_circle(size=50, opacity=0.9)]
-    if (votes["outcome"] == CONFIRMED).sum() <= MAX_LABELS:
-        confirmed = base.transform_filter(alt.datum.outcome == CONFIRMED)
-        labelled = confirmed.transform_calculate(label="'#' + datum.proposal + ': ' + datum.count")
-        layers.append(labelled.mark_text(dy=-10, color=BLUE).encode(text="label:N"))
+    labelled = base.transform_filter(alt.datum.is_chosen).transform_calculate(
+        label="'#' + datum.proposal + (datum.count ? ': ' + datum.count : '')"
+    )
+    text = labelled.mark_text(dy=-6, color=TEXT, fontWeight="bold")
+    layers.append(text.encode(text="label:N", y=alt.value(0)))  # above all marks
+    layers.append(labelled.mark_point(size=160, color=TEXT, strokeWidth=1))
     return alt.layer(*layers, title=title, height=270 if is_last else 195)
 
 
@@ -148,9 +164,27 @@ def draw_nodes(found: Snapshot, vote: Vote | None) -> alt.LayerChart | alt.Facet
         size=size / 9 if size > 100 else size / 14, color="black", opacity=1, tooltip=None
     )
     layers.append(dots.transform_filter(alt.datum.alerts > 0))
+    proposers = [] if vote is None else [vote.proposer]
     if len(nodes) <= MAX_NAMED_NODES:
-        layers.append(base.mark_text(dy=-23, color=GREY).encode(text="node:N"))
-    if vote is not None:
-        name = base.mark_text(dy=24, fontWeight="bold", color=BLUE, text="proposer")
-        layers.append(name.transform_filter(alt.datum.node == vote.proposer))
+        named = alt.Chart(nodes[has_room_for_number(nodes, proposers)]).encode(**place)
+        layers.append(named.mark_text(dy=-ABOVE, color=GREY).encode(text="node:N"))
+    for proposer_node in proposers:
+        name = base.mark_text(
+            dy=-ABOVE, fontWeight="bold", color=TEXT, text=f"{proposer_node}: proposer"
+        )
+        layers.append(name.transform_filter(alt.datum.node == proposer_node))
     return alt.layer(*layers, height=520)
+
+
+def has_room_for_number(nodes: pd.DataFrame, proposers: Sequence[int]) -> Flags:
+    """Return for each node whether its number would be clear of other nodes and labels.
+
+    The others have their number in their tooltip. A proposer has a wider label of its own.
+    """
+    places = nodes[["x", "y"]].to_numpy()
+    pixels = places / np.maximum(np.ptp(places, axis=0), 1e-9) * NARROW_PLOT
+    across, up = (axis - axis[:, np.newaxis] for axis in pixels.T)
+    is_near = (np.abs(across) < 16) & (up > -12) & (up < ABOVE + 16)
+    np.fill_diagonal(is_near, val=False)
+    is_near[:, proposers] |= (np.abs(across[:, proposers]) < 48) & (np.abs(up[:, proposers]) < 12)
+    return np.asarray(~is_near.any(axis=1))

@@ -34,8 +34,8 @@ INTRODUCTION = (
     "signature, nodes block that traffic."
 )
 TIMELINE = (
-    "Each dot is the end of a vote, and its line begins where the signature was proposed. Confirmed "
-    "signatures have their number, and their votes for and against. The timeline works with every value of the setting ledger.detail."
+    "Each dot is the end of a vote, and its line begins where the signature was proposed. The chosen "
+    "signature has its number, and its votes for and against. The timeline works with every value of the setting ledger.detail."
 )
 LEGEND = "Triangles lie, red rings mark nodes under attack, and black dots mark alerts."
 REPLAYED = (
@@ -75,6 +75,7 @@ def show() -> None:
     left, right = st.columns([3, 2], gap="medium")
     with right:
         chosen = _choose_signature(signatures, run["run"])
+        number = None if chosen is None else int(chosen.proposal)
         last = int(run["steps"]) - 1
         end = last if chosen is None or chosen.outcome == words.PENDING else int(chosen.decided)
         if replay is not None and chosen is not None:
@@ -85,7 +86,7 @@ def show() -> None:
                     st.markdown(paragraph)
     with left:
         attacks = replay.attacks if replay else ()
-        timeline = draw_timeline(signatures, attacks, last + 1, None if chosen is None else end)
+        timeline = draw_timeline(signatures, attacks, last + 1, number)
         for place, chart in enumerate(timeline):
             st.altair_chart(chart, key=f"timeline {place}", alt=TIMELINE)
         st.caption(TIMELINE)
@@ -95,7 +96,6 @@ def show() -> None:
     with st.container(horizontal=True, vertical_alignment="bottom"):
         is_playing = st.toggle("Play", key="play", disabled=last == 0)
         delay = st.select_slider("Seconds per step", DELAYS, 1.0, key="delay", width=220)
-    number = None if chosen is None else int(chosen.proposal)
     st.session_state.setdefault(_step_key(run["run"], number), end)
     show_step = st.fragment(_show_step, run_every=delay if is_playing else None)
     show_step(replay, name, run["run"], last, number)

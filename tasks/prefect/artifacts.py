@@ -92,7 +92,10 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
     ]:
         text = "\n".join(["# Runs without a result", *_problems(lost[:MAX_PROBLEMS])])
         keep_for_programs("problems", text, "Runs that did not finish")
-    parts.append(f"The report is `experiments/{name}/report.html` in the workspace.")
+    if REPORT not in (
+        links or {}
+    ):  # unlike the link, this path passes to the next experiment of the name
+        parts.append(f"The report is `experiments/{name}/report.html` in the workspace.")
     keep_for_programs("summary", "\n\n".join(filter(None, parts)))
     for key, title, rows in _for_programs(outcome.conclusion):
         keep_for_programs(key, json.dumps(rows), f"{name}: {title}")

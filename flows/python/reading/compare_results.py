@@ -2,7 +2,7 @@
 
 The name in a `Results` object does not reliably identify its experiment. When a notebook cell is
 run again, the new experiment takes the name, and the old experiment is renamed with a date. So each
-experiment is looked up by its creation time.
+experiment is looked up by its permanent ID.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from rich.console import Console
 from quorumlab.flows.comparing.against import compare_against
 from quorumlab.sim_core.answers.documents import comparison_rows
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.access import experiment_called, opened
+from quorumlab.sim_core.ledger.access import current_name, experiment_called, opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.points.slices import Where
@@ -76,9 +76,4 @@ def changes_frame(
 def _current_name(ledger: Ledger, experiment: Experiment | str) -> str:
     if isinstance(experiment, str):
         return experiment_called(ledger, experiment)
-    for stored in ledger.experiments():
-        if stored.created_at == experiment.created_at:
-            return stored.name
-    raise UserError(
-        f"the experiment {experiment.name} of these results has been deleted. Run it again"
-    )
+    return current_name(ledger, experiment)

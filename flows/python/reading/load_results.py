@@ -124,7 +124,7 @@ def load(
         return Results(
             name,
             experiment.state,
-            opened_workspace.experiment(name),
+            opened_workspace.folder,
             config,
             results.runs,
             points_frame(results),

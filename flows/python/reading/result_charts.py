@@ -43,7 +43,7 @@ class ResultCharts:
 
     name: str
     state: str
-    folder: Path
+    _workspace: Path
     _results: ExperimentResults
     _conclude: Callable[[], Findings]
     _history: History
@@ -93,7 +93,7 @@ class ResultCharts:
 
     @property
     def _project(self) -> Path:
-        return project_of(self.config, self.folder.parents[1])
+        return project_of(self.config, self._workspace)
 
     def _of_function(self, name: str, *, is_for_matplotlib: bool) -> Any:
         """Call the function of a study's figure in this process, and return its picture."""

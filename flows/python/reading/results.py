@@ -22,7 +22,7 @@ from quorumlab.sim_core.inference.descriptive.bands import LEVELS
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.thresholds.found import ANALYSIS as THRESHOLDS
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
-from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.access import current_name, opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.methods.choice import questions_of
@@ -69,8 +69,7 @@ class Results(RunData, ResultCharts):
     state: str
     """`finished`, `running`, `interrupted` or `failed`. `failed` means that a run has no valid
     result."""
-    folder: Path
-    """The folder with the experiment's plots, report and Parquet tables."""
+    _workspace: Path = field(repr=False)
     config: ExperimentConfig = field(repr=False)
     """The configuration of the experiment."""
     runs: pd.DataFrame = field(repr=False)
@@ -86,6 +85,18 @@ class Results(RunData, ResultCharts):
     _history: History = field(repr=False)
     _of_the_call: Sequence[str] = field(default=(), repr=False)
     """Warnings about the call that returned these results. With `quiet`, they are not printed."""
+
+    @property
+    def folder(self) -> Path:
+        """The folder with the experiment's plots, report and Parquet tables.
+
+        It is renamed with a date when another experiment takes the name, and this path follows it.
+
+        Raises:
+            UserError: The experiment has been deleted.
+        """
+        with opened(self._workspace) as (workspace, ledger):
+            return workspace.experiment(current_name(ledger, self._history.experiment))
 
     @property
     def answer(self) -> str:
@@ -407,7 +418,7 @@ class Results(RunData, ResultCharts):
                     "Leave out `baseline`"
                 )
             return changes_frame(
-                self.folder.parents[1],
+                self._workspace,
                 self._in_this_workspace(against) if isinstance(against, Results) else against,
                 self._history.experiment,
                 metrics=metrics,
@@ -420,7 +431,7 @@ class Results(RunData, ResultCharts):
         if group is not None:
             from quorumlab.sim_core.results.tables.table_metrics import TableMetrics
 
-            tables = TableMetrics(self.folder.parents[1], self._results.records)
+            tables = TableMetrics(self._workspace, self._results.records)
             metrics = tables.by_group(metrics, group)
         report = self.report(
             baseline, metrics=metrics, alpha=alpha, smallest_effect=smallest_effect
@@ -428,8 +439,8 @@ class Results(RunData, ResultCharts):
         return pd.DataFrame(comparison_rows(report))
 
     def _in_this_workspace(self, other: Results) -> Experiment:
-        workspace = self.folder.parents[1]
-        other_workspace = other.folder.parents[1]
+        workspace = self._workspace
+        other_workspace = other._workspace
         if workspace.resolve() != other_workspace.resolve():
             raise UserError(
                 f"{self.name} is in the workspace {workspace}, and {other.name} in {other_workspace}. "
@@ -522,7 +533,7 @@ class Results(RunData, ResultCharts):
         history = self._history.as_reported()  # the question chooses its own outcomes
         if directed(metrics).keys() - metric_names(history.records):
             self._results.expect_stored()
-            with opened(self.folder.parents[1]) as (_, ledger):
+            with opened(self._workspace) as (_, ledger):
                 history = history.with_records(with_expressions(ledger, history.records, metrics))
                 expect_named(ledger, history.records, metrics)
         question = replace(question, percentiles=tuple(percentiles) or question.percentiles)
@@ -593,7 +604,7 @@ class Results(RunData, ResultCharts):
         if not runs:
             raise UserError(f"every point of {self.name} lacks results, so there are no bands")
         self._results.expect_stored()
-        with opened(self.folder.parents[1]) as (_, ledger):
+        with opened(self._workspace) as (_, ledger):
             expect_known("series", [series], list(stored_series(ledger, runs)))
             series_bands = read_bands(
                 ledger, runs, series, baseline, settings.alpha, self.config.output.time

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 class RunData:
     """Reads the data of runs from the workspace on each call, because the data can be large."""
 
-    folder: Path
+    _workspace: Path
     _results: ExperimentResults
 
     def to_frame(self) -> pd.DataFrame:
@@ -44,7 +44,7 @@ class RunData:
         """
         from quorumlab.sim_core.results.views.plain_tables import rows_frame
 
-        return rows_frame(self.folder.parents[1], self._results)
+        return rows_frame(self._workspace, self._results)
 
     def table(
         self,
@@ -80,7 +80,7 @@ class RunData:
             [names] if isinstance(names, str) else names for names in (columns, points)
         )
         expect_known("point", points or (), self._labels_of_runs())
-        tables = RunTables(self.folder.parents[1], self._results.records, name)
+        tables = RunTables(self._workspace, self._results.records, name)
         n_without_table = sum(points is None or run.label in points for run in tables.lacking)
         if n_without_table:
             warn(f"{n_without_table:,} finished runs have no table {name}", stacklevel=2)
@@ -116,7 +116,7 @@ class RunData:
 
         points = [points] if isinstance(points, str) else points
         expect_known("point", points or (), self._labels_of_runs())
-        return arrays_frame(self.folder.parents[1], self._results.records, name, points)
+        return arrays_frame(self._workspace, self._results.records, name, points)
 
     @property
     def agents(self) -> pd.DataFrame:
@@ -144,7 +144,7 @@ class RunData:
             'closing time'
         """
         run = self._run(run_id)
-        files = RunFiles(self.folder.parents[1])
+        files = RunFiles(self._workspace)
         if run.state in WITH_RESULT:
             check_files(files.of(run_id, run.horizon, run.stored.attempt), run.details)
         return files.in_state(run.state, run_id, run.horizon, run.stored.attempt, run.error)
@@ -192,7 +192,7 @@ class RunData:
 
         run = self._run(run_id)
         last = run.steps - 1 if last_step is None else min(last_step, run.steps - 1)
-        with opened(self.folder.parents[1]) as (_, ledger):
+        with opened(self._workspace) as (_, ledger):
             sources = top_sources(
                 ledger, run_id, run.stored.attempt, first_step=first_step, last_step=last
             )

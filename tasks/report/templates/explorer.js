@@ -6,6 +6,8 @@
   const [form, figure] = ["controls", "view"].map((id) => document.getElementById(id));
   const roles = ["x", "color", "columns", "rows"].map((name) => form.elements[name]);
   const { metric: metricChoice, map: mapChoice } = form.elements;
+  const phone = matchMedia("screen and (max-width: 40rem)"); // as in report.css
+  const BESIDE_PANEL = 100; // pixels for the vertical axis and the padding
   let drawn = Promise.resolve();
   const everyCell = page.labels.map((_, cell) => cell);
   const everyFactor = page.factors.map((_, k) => k);
@@ -142,6 +144,11 @@
     return notes;
   }
 
+  function withLegendsBelow(layers) {
+    const below = (legend) => ({ ...legend, orient: "bottom", direction: legend.gradientLength ? "horizontal" : "vertical" });
+    return JSON.parse(JSON.stringify(layers), (key, value) => (key === "legend" && value ? below(value) : value));
+  }
+
   // The same as `Placement.specification`, with the data.
   function specification(metric, view) {
     const found = arrange(view);
@@ -168,12 +175,16 @@
     );
     const [width, height] = page.sizes[panels.length];
     const panel = { layer, width, height };
+    if (phone.matches) {
+      panel.layer = withLegendsBelow(layer);
+      panel.width = Math.min(width, Math.max(BESIDE_PANEL, figure.parentElement.clientWidth - BESIDE_PANEL));
+    }
     const title = { text: kind === "map" ? metric.map_title : metric.title, subtitle: notesOf(metric, view, found, rows) };
     const whole = { transform, title, data: { values: rows } };
     if (panels.length === 2) {
       return { ...whole, facet: { column: panels[0].panel, row: panels[1].panel }, spec: panel };
     }
-    return { ...whole, ...(panels.length ? { facet: panels[0].panel, columns: 4, spec: panel } : panel) };
+    return { ...whole, ...(panels.length ? { facet: panels[0].panel, columns: phone.matches ? 1 : 4, spec: panel } : panel) };
   }
 
   function showCommand(metric, view) {
@@ -233,5 +244,6 @@
   mapChoice.parentElement.hidden = !page.has_map || page.factors.length < 2;
   form.hidden = false;
   form.addEventListener("change", (event) => update(event.target));
+  phone.addEventListener("change", () => update(null));
   update(null);
 })();

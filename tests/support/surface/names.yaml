@@ -196,7 +196,7 @@ names:
   quorumlab.QuorumlabError: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), advice, code, message,
     problem]
   quorumlab.Replicate: ['__init__(1:seed)', '__init__(2:number)', '__init__(3:state)', number, seed, state]
-  quorumlab.Results: ['__init__(1:name)', '__init__(2:state)', '__init__(3:folder)', '__init__(4:config)', '__init__(5:runs)',
+  quorumlab.Results: ['__init__(1:name)', '__init__(2:state)', '__init__(4:config)', '__init__(5:runs)',
     '__init__(6:points)', agents, answer, arrays, 'arrays(1:name)', arrays(points), bands, 'bands(1:series)', 'bands(2:baseline)',
     best, 'best(1:metric)', best(alpha), compare, 'compare(1:baseline)', compare(against), compare(alpha), compare(group),
     compare(metrics), compare(smallest_effect), config, effects, estimates, figure, 'figure(1:name)', figure(ax), figure(color),

@@ -193,6 +193,17 @@ def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
     expect(page.locator("#view svg")).to_be_visible()
 
 
+def test_legend_fits_a_phone(page, opened):
+    page.set_viewport_size({"width": 390, "height": 844})
+    opened(runs_of(lambda k, a, b, c: a + b + k + (c == "v"), STUDIES["grid"], 3))
+    for colour, panels, is_map in (("c", "none", False), ("b", "c", False), ("b", "none", True)):
+        choose(page, x="a", color=colour, columns=panels)
+        page.set_checked("[name=map]", is_map)
+        choose(page)
+        legend = page.locator("#view .role-legend").first.bounding_box()
+        assert 0 <= legend["x"] < legend["x"] + legend["width"] <= 390
+
+
 @pytest.mark.nightly
 def test_two_thousand_points(page, opened):
     rng = np.random.default_rng(1)

@@ -40,6 +40,25 @@ def swept(model, *overrides, name=None, **parameters):
     )
 
 
+def test_folder_follows_its_experiment_when_the_name_is_used_again():
+    old, new = (
+        run(
+            *QUICK[:-1],
+            "experiment.keep_old=true",
+            model="m.py:shop",
+            parameters={"speed": speed, "seed": [3]},
+            name="e",
+            quiet=True,
+        )
+        for speed in (2, 4)
+    )
+    costs = [pd.read_parquet(each.folder / "runs.parquet")["cost"].tolist() for each in (old, new)]
+    assert costs == [[10], [20]]
+    assert call("clean", old.folder.name, "--yes").code == 0
+    with pytest.raises(UserError, match="has been deleted"):
+        _ = old.folder
+
+
 def drawn(chart, column):
     """Return the distinct numbers in a column of a chart's data."""
     rows = [row for table in chart.to_dict()["datasets"].values() for row in table]
