@@ -50,7 +50,7 @@ def is_executing(frame: FrameType, node: Any) -> bool:
     first = min(each.lineno for each in (node, *getattr(node, "decorator_list", ())))
     if not first <= frame.f_lineno <= node.end_lineno:
         return False
-    positions = getattr(frame.f_code, "co_positions", tuple)()
+    positions: Any = getattr(frame.f_code, "co_positions", tuple)()
     _, _, column, _ = next(itertools.islice(positions, frame.f_lasti // 2, None), [None] * 4)
     if column is None or frame.f_lineno < node.lineno:
         return True
