@@ -3,7 +3,9 @@
 Each file and each data set is written atomically. `summary.json` indicates that all other files are
 complete, so it is written last. If the experiment's runs have changed, the old summary and tables
 are removed first. After a command is killed, the folder therefore contains either a summary with
-all its files, or no summary. It never contains a mix of tables from two different results.
+all its files, or no summary. It never contains a mix of tables from two different results. The one
+exception is a file that another program keeps open. The command then fails after it has written the
+others, and names that file.
 """
 
 from __future__ import annotations
@@ -27,6 +29,11 @@ from quorumlab.sim_core.results.series.steps import StepsOf, steps_in_parts
 from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.settings.figures import SETTINGS_FILE
+from quorumlab.sim_core.system.folders.open_files import (
+    skipping_open_files,
+    unless_open,
+    was_skipped,
+)
 from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.text.escaping import yaml_text
@@ -72,6 +79,7 @@ def write_results(
     """
     with (
         session.stage("write", "writing results"),
+        skipping_open_files(),
         ResultFolder(session.folder).recording(session.warn),
     ):
         fault_point("write.begin")
@@ -190,7 +198,8 @@ def _withdraw_outdated_findings(folder: Path, documents: Mapping[str, Any]) -> N
     if any(path in generated_files for path in withdrawn):
         for path in generated_files:
             if path in withdrawn or path.relative_to(folder).parts[0] in ("plots", "paper", PAGE):
-                path.unlink(missing_ok=True)
+                with unless_open(path):
+                    path.unlink(missing_ok=True)
 
 
 def _write_details(session: Session, outcome: Outcome, report: ValidationReport | None) -> None:
@@ -212,7 +221,7 @@ def steps_source(session: Session) -> StepsOf:
     from quorumlab.sim_core.results.series.steps_file import read_steps  # imports pandas
 
     path = session.folder / STEPS
-    if session.config.output.tables and path.exists():
+    if session.config.output.tables and path.exists() and not was_skipped(path):
         return lambda _: read_steps(path)
     return partial(steps_in_parts, session.ledger)
 

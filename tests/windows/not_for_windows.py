@@ -1,7 +1,5 @@
 """The unit tests that do not apply to Windows. `make test-windows` runs all others, with this plug-in."""
 
-import platform
-
 import pytest
 
 FILES = {
@@ -34,12 +32,6 @@ TESTS = {
     "test_without_a_token_nothing_is_asked": "Ray",
     "test_writing_creates_the_folder_and_closes_all_files": "a count of descriptors",
 }
-
-
-def pytest_configure():
-    """Ask for the version of Windows now. That starts a process, which a unit test must not do."""
-    platform.uname()
-    platform.platform()
 
 
 def pytest_ignore_collect(collection_path):

@@ -200,6 +200,51 @@ def test_file_beside_the_project_is_found_once_it_is_named():
     assert values("named", "y") == [4]
 
 
+@pytest.mark.parametrize(
+    "reading",
+    [
+        "pathlib.Path(shutil.copy2(NAME, work)).read_text()",
+        "pathlib.Path(NAME).copy_into(work).read_text()",
+        "os.read(msvcrt.open_osfhandle(_winapi.CreateFile(NAME, 2**31, 7, 0, 3, 0, 0), 0), 9)",
+    ],
+    ids=["copy2", "Path.copy", "CreateFile"],
+)
+def test_input_that_windows_opens_for_python_is_noticed(reading):
+    model = f"""
+        import _winapi, msvcrt, os, pathlib, platform, shutil, tempfile
+        NAME = "txt.etar/atad"[::-1]
+        def f(seed=0):
+            platform.machine()
+            with tempfile.TemporaryDirectory() as work:
+                return {{"y": int({reading})}}
+    """
+    words = "run", "--model", "m.py:f", "experiment.replicates=1", *QUICK
+    write({"m.py": model, "data/rate.txt": "2", "unused.txt": "1"})
+    command(*words, "experiment.name=first")
+    write({"unused.txt": "2"})
+    assert "(1 reused)" in command(*words, "experiment.name=same")
+    write({"data/rate.txt": "7"})
+    command(*words, "experiment.name=edited")
+    assert values("edited", "y") == [7]
+
+
+def test_file_that_only_resolve_has_looked_for_is_noticed():
+    model = """
+        import pathlib
+        def f(seed=0):
+            try:
+                return {"y": len(pathlib.Path("txt.pots"[::-1]).resolve(strict=True).name)}
+            except FileNotFoundError:
+                return {"y": 0}
+    """
+    words = "run", "--model", "m.py:f", "experiment.replicates=1", *QUICK
+    write({"m.py": model})
+    command(*words, "experiment.name=without")
+    write({"stop.txt": ""})
+    command(*words, "experiment.name=with")
+    assert values("without", "y") + values("with", "y") == [0, 8]
+
+
 def test_junction_in_an_old_copy_is_removed_without_its_target():
     import _winapi
 

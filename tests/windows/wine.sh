@@ -69,14 +69,12 @@ if ! cmp --silent .python-version "$top/ready"; then
     x86_64-w64-mingw32-as -o "$top/empty.o" /dev/null
     x86_64-w64-mingw32-ld --shared --entry 0 "$top/empty.o" "$top/random.def" \
         -o "$top/wine/drive_c/windows/system32/bcryptprimitives.dll"
-
-    # Python calls two more functions that Wine 8 lacks, and has its own way to do without each.
-    rm "$python/DLLs/_wmi.pyd" # `platform` asks it for the version of Windows
     cp .python-version "$top/ready"
 fi
-# The other is for shutil.copy2. A sitecustomize.py would be hidden by that of the tests.
-rm -f "$python/Lib/sitecustomize.py"
-echo 'import _winapi; vars(_winapi).pop("CopyFile2", None)' >"$python/Lib/site-packages/wine.pth"
+# Python calls two more functions that Wine 8 lacks. A sitecustomize.py would be hidden by that of the tests.
+rm -f "$python/DLLs/_wmi.pyd" "$python/Lib/sitecustomize.py"
+cp tests/windows/stand_ins/*.py "$python/Lib"
+echo 'import _copy_file' >"$python/Lib/site-packages/wine.pth"
 
 install() {
     "$top/tools/bin/uv" pip install --quiet --python "$top/tools/bin/python" --python-platform windows \

@@ -36,6 +36,7 @@ from quorumlab.sim_core.figures.plotting.read_marks import own_marks, tables_in
 from quorumlab.sim_core.figures.plotting.style import paper_style
 from quorumlab.sim_core.figures.tables.captions import caption_of
 from quorumlab.sim_core.model_process.protocol import is_own_file
+from quorumlab.sim_core.model_process.startup._quorumlab_use import files_opened_by
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.tasks.processes.child_process import from_parent
 from quorumlab.tasks.report.drawing.figure_functions import Drawn, Request
@@ -130,10 +131,9 @@ def _watch_files() -> set[str]:
     opened: set[str] = set()
 
     def note(event: str, arguments: Sequence[Any]) -> None:
-        if event == "open" and isinstance(arguments[0], str | os.PathLike):
-            is_written = arguments[2] & (os.O_WRONLY | os.O_RDWR)
-            if not is_written:
-                opened.add(os.path.abspath(arguments[0]))  # noqa: PTH100 - a link keeps its name
+        for file, flags in files_opened_by(event, arguments):
+            if isinstance(file, str | os.PathLike) and not flags & (os.O_WRONLY | os.O_RDWR):
+                opened.add(os.path.abspath(file))  # noqa: PTH100 - a link keeps its name
 
     sys.addaudithook(note)
     return opened

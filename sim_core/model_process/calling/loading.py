@@ -32,6 +32,7 @@ from ..libraries import copy
 from ..position import note_modules
 from ..protocol import PACKAGE_FOLDER, is_own_file
 from ..startup._quorumlab_links import is_in_copy
+from ..startup._quorumlab_use import OPENS_FILES, files_opened_by
 
 
 class ImportedTwice(BaseException):
@@ -199,9 +200,9 @@ class ImportWatch:
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         if self._is_active and event == "import":
             note_modules(len(sys.modules))
-        elif self._is_active and event in ("open", "os.mkdir"):
-            is_write = event == "os.mkdir" or arguments[2] & (os.O_WRONLY | os.O_RDWR)
-            if is_write:
+        elif self._is_active and (event in OPENS_FILES or event == "os.mkdir"):
+            opened = files_opened_by(event, arguments)
+            if event == "os.mkdir" or any(flags & (os.O_WRONLY | os.O_RDWR) for _, flags in opened):
                 self._made()
         elif self._is_active and event in ("os.link", "os.symlink"):
             # Only a link in the private copy is gone before each run. If it exists, the call fails.

@@ -85,13 +85,21 @@ FOREIGN = (
 )
 """Beginnings of paths that are not the user's: code without a file, Python, quorumlab, and caches."""
 PATH_MODULES = ("os", "ntpath", "genericpath", "glob", "pathlib")
-STARTS_A_PROGRAM = ("os.system", "os.exec", "os.spawn", "os.posix_spawn")
+STARTS_A_PROGRAM = ("os.system", "os.exec", "os.spawn", "os.posix_spawn", "os.startfile")
 CALLS_COMPILED_CODE = ("ctypes.dlopen", "ctypes.dlsym", "sqlite3.connect")
 """Events after which C code can open files without Python. They make a run unobserved."""
 NEEDS_A_PATH = ("os.chdir", "os.chmod", "os.mkdir", "os.remove", "os.truncate", "os.utime")
-NEEDS_A_TREE = ("os.link", "os.rmdir")
+NEEDS_A_TREE = ("os.link", "os.rmdir", "_winapi.CreateJunction")
 EVENTS = frozenset(
-    ("open", "import", "os.listdir", "os.scandir", "os.rename", "os.symlink", "subprocess.Popen")
+    (
+        *use.OPENS_FILES,
+        "import",
+        "os.listdir",
+        "os.scandir",
+        "os.rename",
+        "os.symlink",
+        "subprocess.Popen",
+    )
 ).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE, beyond.CONNECTS)
 TYPE_BITS = 0o170000  # these three are as in the module `stat`
 REGULAR_FILE = 0o100000
@@ -137,10 +145,13 @@ class Watch:
                 functions = getattr(os, f"supports_{group}")
                 if original in functions:
                     functions.add(watched)
-        for name in ("exists", "lexists", "isfile", "isdir"):
+        for name in ("exists", "lexists", "isfile", "isdir", "islink"):
             # On Windows, these may be compiled, and would then not call `os.stat`.
             if not hasattr(getattr(os.path, name), "__code__"):
                 setattr(os.path, name, getattr(genericpath, name))
+        of_paths = vars(os.path)
+        if "_getfinalpathname" in of_paths:  # on Windows, `realpath` calls it and not `os.lstat`
+            of_paths["_getfinalpathname"] = _Question(of_paths["_getfinalpathname"], self).ask
 
     def note(self, kind: str, path: str, stamp: list[int] | None = None) -> None:
         """Write a note, unless it is known. The stamp of an existing file is its size and time."""
@@ -177,8 +188,9 @@ class Watch:
             return
         if event in beyond.CONNECTS or event in STARTS_A_PROGRAM or event == "subprocess.Popen":
             self._on_reaching_out(event, arguments, sys._getframe().f_back)
-        if event == "open":
-            self._on_open(arguments[0], arguments[2])
+        if event in use.OPENS_FILES:
+            for file, flags in use.files_opened_by(event, arguments):
+                self._on_open(file, flags)
         elif event == "import":
             self._on_import(arguments[0], arguments[1])
         elif event in ("os.listdir", "os.scandir"):

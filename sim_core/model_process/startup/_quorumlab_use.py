@@ -78,6 +78,16 @@ MODEL_PROCESS = os.path.dirname(os.path.dirname(__file__))
 STANDARD_FOLDERS = (os.path.dirname(os.__file__), f"{sys.base_prefix}{os.sep}DLLs{os.sep}")
 BYTECODE = f"{os.sep}__pycache__{os.sep}"
 STANDARD_MODULES = getattr(sys, "stdlib_module_names", ())
+OPENS_FILES = ("open", "_winapi.CopyFile2", "_winapi.CreateFile")
+"""The audit events that `files_opened_by` understands."""
+WRITING_RIGHTS = 0x50000006
+"""GENERIC_WRITE, GENERIC_ALL, FILE_WRITE_DATA and FILE_APPEND_DATA of Windows."""
+FLAGS_OF_DISPOSITION = {
+    1: os.O_CREAT | os.O_EXCL,  # CREATE_NEW
+    2: os.O_CREAT | os.O_TRUNC,  # CREATE_ALWAYS
+    4: os.O_CREAT,  # OPEN_ALWAYS
+    5: os.O_TRUNC,  # TRUNCATE_EXISTING
+}
 
 
 class SearchWatch:
@@ -119,6 +129,21 @@ class SearchWatch:
         if path is not None:
             self._note(IMPORTS_FROM, path)
         return path is not None
+
+
+def files_opened_by(event: str, arguments: Any) -> list[tuple[Any, int]]:
+    """Return the files that an audit event announces, each with its flags as for `os.open`.
+
+    On Windows, `shutil.copy2`, `copytree` and `Path.copy` call CopyFile2, and raise no event `open`.
+    """
+    if event == "open":
+        return [(arguments[0], arguments[2])]
+    if event == "_winapi.CopyFile2":
+        return [(arguments[0], os.O_RDONLY), (arguments[1], os.O_WRONLY | os.O_CREAT | os.O_TRUNC)]
+    if event == "_winapi.CreateFile" and not arguments[0].startswith("\\\\.\\"):  # a pipe or device
+        access = os.O_RDWR if arguments[1] & WRITING_RIGHTS else os.O_RDONLY
+        return [(arguments[0], access | FLAGS_OF_DISPOSITION.get(arguments[3], 0))]
+    return []
 
 
 def path_in_project(file: Any, is_own: Callable[[str], bool]) -> str | None:

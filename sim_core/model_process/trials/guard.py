@@ -12,6 +12,8 @@ from typing import Any
 from ..libraries import copy
 from ..opened import unnoticed
 from ..protocol import Unusable, is_own_file
+from ..startup._quorumlab_files import STARTS_A_PROGRAM
+from ..startup._quorumlab_use import files_opened_by
 
 CHANGES = {
     "os.rename": 2, "os.link": 2, "os.remove": 1, "os.rmdir": 1, "os.truncate": 1,
@@ -20,7 +22,6 @@ CHANGES = {
 """Events, and how many of their first arguments are paths."""
 OF_A_NAME = ("os.rename", "os.remove", "os.rmdir")
 """The events that act on a link itself, and not on its target."""
-STARTS_A_PROGRAM = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.posix_spawn")
 
 
 class Guard:
@@ -43,16 +44,19 @@ class Guard:
         """Raise `Unusable` if one of Python's audit events announces such a change."""
         if not self.is_active:
             return
-        if (event == "open" and arguments[2] & (os.O_WRONLY | os.O_RDWR)) or (
-            event == "os.mkdir" and not os.path.lexists(arguments[0])
-        ):
+        for file, flags in files_opened_by(event, arguments):
+            if flags & (os.O_WRONLY | os.O_RDWR):
+                self._changing(file)
+        if event == "os.mkdir" and not os.path.lexists(arguments[0]):
             self._changing(arguments[0])
-        elif event == "os.symlink":
+        elif event in ("os.symlink", "_winapi.CreateJunction"):
             self._changing(arguments[1], follows_link=False)
         elif event in CHANGES:
             for path in arguments[: CHANGES[event]]:
                 self._changing(path, follows_link=event not in OF_A_NAME)
-        elif event in STARTS_A_PROGRAM and _is_called_by_the_model():
+        elif (
+            event in STARTS_A_PROGRAM or event == "subprocess.Popen"
+        ) and _is_called_by_the_model():
             raise Unusable("it starts another program")
 
     def _changing(self, file: Any, *, follows_link: bool = True) -> None:

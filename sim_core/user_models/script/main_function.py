@@ -367,9 +367,12 @@ class MainFunction:
 
     def _going_on(self) -> str:
         """Return what the model's own end adds to the condition of the loop."""
-        if "mesa" in self.loaded.description["libraries"]:
-            return f"{self._by_flags()} and not has_stopped(model)"
-        return self._by_flags()
+        return self._by_flags() + (" and not has_stopped(model)" if self._has_mesa_4 else "")
+
+    @property
+    def _has_mesa_4(self) -> bool:
+        major = self.loaded.description["libraries"].get("mesa", "").partition(".")[0]
+        return major.isdecimal() and int(major) >= 4
 
     def _by_flags(self) -> str:
         binding = binding_of(self.settings)
@@ -406,6 +409,8 @@ class MainFunction:
         """Yield a loop around the `lines` of one step. `going_on` is appended to its condition."""
         yield "step = 0"
         yield f"while step < {self.steps}{going_on}:"
+        if self._has_mesa_4:  # a model may stop as time is about to move
+            lines = [*lines, "if has_stopped(model) and model.time == step:", "    break"]
         yield from _indented([*self._intervention(), *lines, "step += 1"])
         report = call_text("report_step", "step", "METRICS", *self._reported(), *places)
         condition = self._is_reported()

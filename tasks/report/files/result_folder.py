@@ -37,6 +37,7 @@ from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.earlier.result_files import earlier_results
 from quorumlab.sim_core.system.folders import temporary
+from quorumlab.sim_core.system.folders.open_files import unless_open
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, asking_before_writing
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.fault_points import fault_point
@@ -116,7 +117,8 @@ class ResultFolder:
         hashes = self._hashes()
         self._begin_record(hashes)
         for name in names:
-            with suppress(FileNotFoundError):  # another command was faster
+            # Another command may have been faster.
+            with unless_open(self.folder / name), suppress(FileNotFoundError):
                 if self._is_own(name, hashes):
                     (self.folder / name).unlink()
 
@@ -201,7 +203,7 @@ class ResultFolder:
                     outside = _free_name(self.folder / Path(file).name)
                     shutil.move(self.folder / file, outside)
                     moved[file] = outside
-        with self._temporary_folder() as place:
+        with self._temporary_folder() as place, unless_open(old):
             _exchange(old, new, place)
         for file, kept in moved.items():
             if would_be_rows(file) or os.path.lexists(self.folder / file):
@@ -218,9 +220,10 @@ class ResultFolder:
         self._begin_record(hashes)
         for name in [name for name in self._names() if name.startswith(folder)]:
             if self.folder / name not in files and self._is_own(name, hashes):
-                (self.folder / name).unlink(missing_ok=True)
-                if folder == PLOTS:  # `quorumlab plot` may write the same bytes here
-                    self._note({name: REMOVED})
+                with unless_open(self.folder / name):
+                    (self.folder / name).unlink(missing_ok=True)
+                    if folder == PLOTS:  # `quorumlab plot` may write the same bytes here
+                        self._note({name: REMOVED})
         self._remove_empty(folder)
 
     def changed_data_sets(self) -> list[str]:

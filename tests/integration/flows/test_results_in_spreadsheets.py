@@ -22,7 +22,9 @@ MODEL = """
 """
 FOLDER = Path("workspace/experiments/e")
 SWEEP = ("-m", "--model", "m.py:Town", "parameters.town='Zürich','Bern'", "simulation.steps=2")
-SWEEP += ("check_seed=false", "output.tables=true", "experiment.seeds=[1,2,6]")
+SWEEP += ("check_seed=false", "output.tables=true")
+TWO = ("experiment.replicates=2", "experiment.seeds=[1,2]")
+THREE = ("experiment.replicates=3", "experiment.seeds=[1,2,6]")
 FIGURE = ("output.plots=true", "+figures.course={x: step, y: wait, color: town}")
 
 
@@ -39,7 +41,7 @@ def compared(*words):
 
 
 def test_tables_are_compared_by_their_factors_and_without_timings():
-    ran(*SWEEP, "parameters.load=1,2", "experiment.replicates=3", name="e")
+    ran(*SWEEP, "parameters.load=1,2", *THREE, name="e")
     assert (FOLDER / "results.csv").read_bytes().startswith(b"\xef\xbb\xbflabel,")
     for file in ("results.csv", "runs.parquet"):
         said, rows = compared(FOLDER / file, "--baseline", "1,Bern")
@@ -52,7 +54,7 @@ def test_tables_are_compared_by_their_factors_and_without_timings():
     assert set(compared(FOLDER / "results.csv", "--baseline", first)[1]["point"]) == set(others)
 
 
-@pytest.mark.nightly_except("results.csv", "steps.parquet")
+@pytest.mark.nightly_except("results.csv")
 @pytest.mark.parametrize("name", ["results.csv", "steps.parquet", "plots/course.csv"])
 def test_open_file_costs_no_other_file(name, monkeypatch):
     def refusing(original):
@@ -64,15 +66,15 @@ def test_open_file_costs_no_other_file(name, monkeypatch):
         return unless_open
 
     def waits():
-        course = pd.read_csv(FOLDER / "plots/course.csv").query("town == 'Bern' and step == 2")
+        course = pd.read_csv(FOLDER / "plots/course.csv").query("town == 'Bern' and step == 1")
         return course["value"].tolist()
 
-    ran(*SWEEP, *FIGURE, "experiment.replicates=2", name="e")
+    ran(*SWEEP, *FIGURE, *TWO, name="e")
     before = (FOLDER / name).read_bytes()
     with monkeypatch.context() as in_excel:
         for function in ("unlink", "replace", "rename"):
             in_excel.setattr(os, function, refusing(getattr(os, function)))
-        done = attempt(*SWEEP, *FIGURE, "experiment.replicates=3", "experiment.name=e")
+        done = attempt(*SWEEP, *FIGURE, *THREE, "experiment.name=e")
     assert (done.code, f"{name} cannot be replaced" in done.err) == (1, True), done.err
     assert "such as Excel, close it there" in done.err
     assert (FOLDER / name).read_bytes() == before
@@ -81,6 +83,6 @@ def test_open_file_costs_no_other_file(name, monkeypatch):
     assert not list(FOLDER.rglob("*.unfinished"))
     mean_of_three = 2 * (len("Bern") + (1 + 2 + 6) / 3)
     assert waits() == [2 * (len("Bern") + 1.5) if name.startswith("plots") else mean_of_three]
-    ran(*SWEEP, *FIGURE, "experiment.replicates=3", name="e")
+    ran(*SWEEP, *FIGURE, *THREE, name="e")
     assert (len(pd.read_csv(FOLDER / "results.csv")), waits()) == (6, [mean_of_three])
     assert len(pd.read_parquet(FOLDER / "steps.parquet")) == 12

@@ -83,7 +83,7 @@ for seed in seeds:
     model.run_for(steps)
     columns = model.datacollector.model_vars if hasattr(model, "datacollector") else {"total": [model.total]}
     last = {k: float(v[-1]) for k, v in columns.items() if isinstance(v[-1], numbers.Real)}
-    print(json.dumps([model.time, last]))
+    print(json.dumps([model.time, {k: v if v == v else None for k, v in last.items()}]))
 """
 EXAMPLES = {
     "basic.boltzmann_wealth_model": ("BoltzmannWealth", "BoltzmannScenario", {"n": 30}),

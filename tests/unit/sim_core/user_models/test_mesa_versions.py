@@ -1,5 +1,6 @@
 """Other versions of Mesa, imitated by small classes."""
 
+import dataclasses
 from types import SimpleNamespace
 
 import mesa
@@ -150,6 +151,43 @@ def test_default_scenario_keeps_its_values(given, expected):
     town = type("Town", (Scenario,), {"_scenario_defaults": {"n": 3, "size": 2}})
     stepper = Steps(model_with(town(n=50, size=2))).start(given, REQUEST)
     assert stepper.model.scenario.n == expected
+
+
+def test_fields_of_a_scenario_are_parameters():
+    @dataclasses.dataclass
+    class Town(Scenario):
+        n: int = 3
+        taxes: dict = dataclasses.field(default_factory=lambda: {"low": 1, "high": 2})
+
+    stepper = Steps(model_with(Town)).start({"taxes": {"high": 5}}, REQUEST)
+    assert stepper.model.scenario == Town(3, {"low": 1, "high": 5})
+
+
+class Stopping:
+    """As in Mesa 4.0.0a3, a model that has stopped cannot go on."""
+
+    __module__ = "mesa.model"
+    time = 0
+
+    @property
+    def stopped(self):
+        return self.time == 3
+
+    def run_for(self, duration):
+        assert self.time < 3
+        self.time += duration
+
+
+class Traffic(Stopping):
+    stopped = 7  # cars
+
+
+@pytest.mark.parametrize("kind", [Stopping, Traffic])
+def test_model_that_has_stopped_takes_no_further_step(kind):
+    stepper = Stepper(kind(), REQUEST)
+    while stepper.length < 10 and stepper.running:
+        stepper.step()
+    assert stepper.length == 3
 
 
 def test_data_set_that_was_never_due_has_only_the_last_state():
