@@ -23,7 +23,7 @@ from quorumlab.flows.deployed.field_types import Study
 from quorumlab.flows.deployed.run_names import given_name
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
-from quorumlab.sim_core.ledger.access import find_experiment, note_flow_run, opened
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -31,7 +31,8 @@ from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.history.night_in_mlflow import publish_night
-from quorumlab.tasks.history.night_verdict import FIGURE, SPEED_FOLDER, Night, Status
+from quorumlab.tasks.history.night_in_prefect import show_acceptance, show_night
+from quorumlab.tasks.history.night_verdict import SPEED_FOLDER, Night, Status
 from quorumlab.tasks.history.nights import (
     accept_night,
     dated_names,
@@ -41,9 +42,7 @@ from quorumlab.tasks.history.nights import (
     write_night,
 )
 from quorumlab.tasks.monitoring.issues import Alerts, Issue
-from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
-from quorumlab.tasks.prefect.artifacts import as_data_url
-from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done, name_flow_run
+from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done
 from quorumlab.tasks.stages.plan import plan_experiment
 
 
@@ -105,6 +104,7 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
         night = judge_night(workspace, ledger, study, config)
         if accept:
             night = accept_night(workspace, ledger, night.name)
+            show_acceptance(ledger, night)
     _announce(night, config)
     if night.status == Status.WORSE:
         alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
@@ -123,13 +123,7 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
 def _announce(night: Night, config: ExperimentConfig) -> None:
     with opened(config.workspace) as (_, ledger):
         get_run_logger().info("%s", night.headline)
-        if not night.is_green:
-            note_flow_run(ledger, night.title, find_experiment(ledger, night.name))
-            name_flow_run(night.title)
-        figure = Workspace(config.workspace).experiment(night.name) / FIGURE
-        text = night.to_markdown(as_data_url(figure))
-        keep_for_programs("regression", text, f"{night.name}: {night.status}")
-        show_above_answer(text, f"{night.name}: {night.outcome}")
+        show_night(ledger, night)
         try:
             publish_night(ledger, night)
         except ServiceUnavailable as error:

@@ -87,12 +87,6 @@ def _few_neighbours(tmp_path_factory: pytest.TempPathFactory) -> None:
             link.unlink()
 
 
-@pytest.fixture(scope="module", autouse=True)
-def _usual_debugger() -> None:
-    """A Ray that an earlier test has started in this process leaves its own debugger set."""
-    os.environ.pop("PYTHONBREAKPOINT", None)
-
-
 @pytest.fixture(scope="session")
 def make_config() -> Callable[..., NetworkConfig]:
     """Return a factory for small configurations with two campaigns."""

@@ -20,6 +20,7 @@ import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from importlib import import_module
 from pathlib import Path
 from typing import Any, cast
 
@@ -205,6 +206,9 @@ def attending() -> Iterator[None]:
     for name in ("prefect.flow_runs", "prefect.task_runs"):
         logging.getLogger(name).addFilter(prefect_tasks.is_worth_reading)
     with heartbeats():
+        # Otherwise Arrow imports pandas, and discards any exception meanwhile. A cancellation would
+        # be lost, and would leave pandas partly imported.
+        import_module("pandas")
         if flow_run.run_count > 1:
             clear_page()
         yield

@@ -27,10 +27,11 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from importlib.resources import files
 from pathlib import Path
 from typing import NamedTuple
+from uuid import UUID
 
 import psutil
 from rich.console import Console
@@ -92,6 +93,8 @@ WORKER_OFFSET = 80
 """The port of Prefect's worker is this far above its server's. The worker opens its port last, so with a
 fixed one, two workspaces that start at the same time would both find it free."""
 RAY_PORT = 8265
+FLOW_RUN = "PREFECT__FLOW_RUN_ID"
+"""The variable in which Prefect's worker tells a process which flow run to execute."""
 PAGES = {
     PREFECT: "start experiments",
     MLFLOW: "browse runs (click Model training)",
@@ -416,10 +419,41 @@ def stop_services(folder: Path, console: Console) -> None:
         services = read_services(workspace.folder)
         names = ", ".join(service.name for service in services if service.process is not None)
         with console.status("stopping"):
-            stop(services)
+            try:
+                for line in _cancel_flow_runs(workspace.folder, services):
+                    console.out(line, highlight=False)
+            finally:
+                stop(services)
         write_services(workspace, [])
         _forget_ray(workspace.folder)
     console.print(f"stopped: {names}" if names else "nothing was running")
+
+
+def _cancel_flow_runs(folder: Path, services: list[Service]) -> list[str]:
+    """Cancel the flow runs that Prefect's worker is executing, and return what to tell the user."""
+    running = {service.name: service for service in services if service.process is not None}
+    if not {PREFECT, WORKER} <= running.keys():
+        return []
+    ids = set()
+    with suppress(psutil.NoSuchProcess):
+        for process in psutil.Process(running[WORKER].pid).children():
+            with suppress(psutil.Error):
+                ids.add(process.environ().get(FLOW_RUN))
+    if not (flow_runs := {UUID(each) for each in ids if each}):
+        return []
+    prepare_environment(folder)
+    import httpx
+    from prefect.exceptions import PrefectException
+
+    from quorumlab.flows.services.prefect.cancelling import cancel_flow_runs
+
+    try:
+        return cancel_flow_runs(
+            flow_runs, POOL, running[PREFECT].address, password_of(folder) or ""
+        )
+    except (httpx.HTTPError, PrefectException) as error:
+        advice = "To continue them, run quorumlab up and quorumlab reconcile"
+        return [f"{WARNING}flow runs are stopped, but Prefect was not told: {error}. {advice}"]
 
 
 def _print_addresses(

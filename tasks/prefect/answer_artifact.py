@@ -11,9 +11,10 @@ therefore use Prefect's type `result`, which the UI does not list.
 from __future__ import annotations
 
 from typing import Any
+from uuid import UUID
 
 from prefect.client.orchestration import SyncPrefectClient, get_client
-from prefect.client.schemas.actions import ArtifactCreate
+from prefect.client.schemas.actions import ArtifactCreate, ArtifactUpdate
 from prefect.client.schemas.filters import ArtifactFilter
 from prefect.client.schemas.objects import Artifact
 from prefect.runtime import flow_run
@@ -63,6 +64,22 @@ def show_above_answer(text: str, description: str) -> None:
     show_answer(RULE.join([text, *below]), description)
 
 
+def revise_verdict(client: SyncPrefectClient, run_id: UUID, text: str, description: str) -> None:
+    """Replace the verdict that `show_above_answer` has put on the page of a flow run."""
+    for artifact in _artifacts(client, run_id, type={"any_": ["markdown"]}):
+        if artifact.metadata_ == ANSWER:
+            page = RULE.join([text, str(artifact.data).rpartition(RULE)[2]])
+            client.update_artifact(artifact.id, ArtifactUpdate(data=page, description=description))
+
+
+def revise_for_programs(
+    client: SyncPrefectClient, run_id: UUID, key: str, data: Any, description: str
+) -> None:
+    """Replace what a flow run has stored under a key. The order of that key's history stays."""
+    for artifact in _artifacts(client, run_id, key={"any_": [key]}):
+        client.update_artifact(artifact.id, ArtifactUpdate(data=data, description=description))
+
+
 def clear_page() -> None:
     """Remove an earlier attempt's answer and progress bar from the current flow run's page.
 
@@ -73,9 +90,13 @@ def clear_page() -> None:
         _unlist(client, _listed(client))
 
 
+def _artifacts(client: SyncPrefectClient, run_id: UUID | str, **criteria: Any) -> list[Artifact]:
+    wanted = ArtifactFilter.model_validate({"flow_run_id": {"any_": [run_id]}, **criteria})
+    return client.read_artifacts(artifact_filter=wanted)
+
+
 def _listed(client: SyncPrefectClient) -> list[Artifact]:
-    criteria = {"flow_run_id": {"any_": [flow_run.id]}, "type": {"any_": ["markdown", PROGRESS]}}
-    artifacts = client.read_artifacts(artifact_filter=ArtifactFilter.model_validate(criteria))
+    artifacts = _artifacts(client, flow_run.id, type={"any_": ["markdown", PROGRESS]})
     return [
         artifact
         for artifact in artifacts

@@ -176,6 +176,26 @@ def was_cancelled(workspace: Path, name: str) -> bool:
     return False
 
 
+def ended_nights(
+    client: SyncPrefectClient, workspace: Path, name: str, created_at: float
+) -> list[FlowRun]:
+    """Return the completed and failed flow runs that have given a verdict on a scheduled experiment.
+
+    Those that ended before `created_at` belong to an earlier experiment of that name.
+    """
+    if (identity := read_identity(workspace)) is None:
+        return []
+    ended = _open_runs(client, [StateType.COMPLETED, StateType.FAILED])
+    return [
+        run
+        for run in islice(ended, MAX_SEARCHED)
+        if _experiment_of(run, identity.id) == name
+        and (run.labels or {}).get(IS_DONE)
+        and run.state is not None
+        and run.state.timestamp.timestamp() >= created_at
+    ]
+
+
 def _open_runs(client: SyncPrefectClient, states: Sequence[StateType] = OPEN) -> Iterator[FlowRun]:
     flows = FlowFilter.model_validate({"name": {"any_": FLOWS}})
     open_states = FlowRunFilter.model_validate({"state": {"type": {"any_": list(states)}}})

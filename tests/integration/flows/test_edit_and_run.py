@@ -130,7 +130,8 @@ def test_a_terminal_asks_before_a_finished_name_is_used_again():
             assert b"Keep it under a dated name" in user.read(4096)
 
 
-def test_the_command_of_a_failure_opens_the_debugger():
+def test_the_command_of_a_failure_opens_the_debugger(monkeypatch):
+    monkeypatch.setenv("PYTHONBREAKPOINT", "ray.util.rpdb._driver_set_trace")  # as after ray.init
     command = sweep("1,0").err.rpartition("To debug it: quorumlab ")[2].split()
     assert "(Pdb) (0, 1)" in typing("p staff, seed\nq\n", *command).stdout
     edit("delay = 0", "open('new.txt', 'w'); staff = delay = 7; breakpoint()")

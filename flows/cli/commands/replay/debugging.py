@@ -6,7 +6,6 @@ The current files are used because users add breakpoints after the failure. The 
 
 from __future__ import annotations
 
-import os
 import signal
 import subprocess
 import sys
@@ -24,7 +23,7 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.system.machine.processes import crash_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.process.control.handle import DEFAULTS
+from quorumlab.sim_core.user_models.process.control.handle import inherited_variables
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.pool import loaded_model_of
 from quorumlab.sim_core.user_models.process.request import prepared_request
@@ -80,11 +79,8 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     with chdir(store.start_of(stored_version)):
         settings = _with_current_files(stored, workspace.folder)
         loaded = loaded_model_of(settings)
-    environment = (
-        DEFAULTS
-        | os.environ
-        | stored.hydra.job.fixed(limits_numba=NUMBA_THREADS in loaded.fixed_variables)
-    )
+    fixed = stored.hydra.job.fixed(limits_numba=NUMBA_THREADS in loaded.fixed_variables)
+    environment = inherited_variables() | fixed
     request = prepared_request(settings, replicate, loaded)
     detected = Found([], mesa_seed=likely_mesa_seed(settings, replicate, loaded))
     spelled = spelling(request, lambda message: loaded.ask(message, lambda: None))

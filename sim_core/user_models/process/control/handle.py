@@ -93,6 +93,18 @@ MAX_OUTPUT_BYTES = 4 * MAX_TEXT_BYTES
 """Size of a run's printed output at which the older part is dropped."""
 
 
+def inherited_variables() -> dict[str, str]:
+    """Return the environment variables that a model inherits from this process.
+
+    Ray names its own debugger in every process that connects to it. A model's process is not
+    connected, so that debugger cannot work there.
+    """
+    variables = DEFAULTS | os.environ
+    if variables.get("PYTHONBREAKPOINT", "").startswith("ray."):
+        del variables["PYTHONBREAKPOINT"]
+    return variables
+
+
 class ModelProcess:
     """The process of one program, which executes runs one after the other."""
 
@@ -128,7 +140,7 @@ class ModelProcess:
         (position / STEP).write_bytes(bytes(STEP_BYTES))
         (position / STACK).touch()
         self._step = step_counter(position)
-        environment = DEFAULTS | os.environ | NO_DISPLAY | variables
+        environment = inherited_variables() | NO_DISPLAY | variables
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python, own_folder, environment)
         self.environment = environment | {POSITION: str(position)}

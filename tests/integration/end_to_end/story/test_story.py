@@ -130,6 +130,12 @@ def test_schedule_names_the_changed_file_and_what_got_worse(project, services, p
     assert worse.info.status == "FAILED"
     assert worse.data.tags["mlflow.note.content"].startswith("**Worse.** Since ")
     assert night in run(project, "accept", night)
+    in_prefect = services.ask("GET", f"flow_runs/{flow_run['id']}").json()
+    assert (in_prefect["state_type"], in_prefect["name"]) == ("COMPLETED", night)
+    of_run = {"artifacts": {"flow_run_id": {"any_": [flow_run["id"]]}}}
+    shown = services.ask("POST", "artifacts/filter", of_run).text
+    assert f"{night}: accepted" in shown
+    assert f"{night}: worse" not in shown
     with httpx.Client(base_url=f"{services.mlflow}/api/2.0/mlflow", timeout=60) as mlflow:
         group = mlflow.get("experiments/get-by-name?experiment_name=example").json()["experiment"]
         question = {

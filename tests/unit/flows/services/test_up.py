@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from pathlib import Path
 
 import psutil
 import pytest
+from rich.console import Console
 
 from quorumlab.flows.services.prefect.server import begin_server, is_temporary, use_server
+from quorumlab.flows.services.start_stop import _print_addresses
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.services.service_processes import (
+    DASHBOARD,
+    MLFLOW,
     PREFECT,
     Service,
     read_services,
@@ -36,6 +41,24 @@ def test_damaged_list_of_services_is_named(tmp_path: Path, command: str) -> None
     refused = call(command, "--workspace", str(tmp_path))
     assert refused.code == 2
     assert "services.json" in refused.err
+
+
+@pytest.mark.skipif(not hasattr(os, "openpty"), reason="needs a terminal")
+def test_only_a_terminal_gets_the_token(tmp_path: Path) -> None:
+    ports = {PREFECT: 1, MLFLOW: 2, DASHBOARD: 3}
+    services = {n: Service(n, 1, 0.0, f"http://127.0.0.1:{p}", "", "") for n, p in ports.items()}
+    printed = []
+    for reader, writer in (os.openpty(), os.pipe()):
+        with os.fdopen(reader, "rb") as screen, os.fdopen(writer, "w") as stream:
+            _print_addresses(
+                tmp_path, services, "s3cr3t", Console(file=stream, force_terminal=True)
+            )
+            printed.append("".join(screen.readline().decode() for _ in range(9)))
+    on_terminal, in_pipe = printed
+    assert on_terminal.count("/?token=s3cr3t") == 2
+    assert "s3cr3t" not in in_pipe
+    assert "http://127.0.0.1:2\n" in in_pipe
+    assert str(tmp_path / "prefect.password") in in_pipe
 
 
 def test_services_follow_a_moved_workspace_and_not_its_copy(tmp_path: Path) -> None:
