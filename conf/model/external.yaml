@@ -7,6 +7,7 @@ program: null # FILE.py:NAME, MODULE:NAME, a script, a notebook, a command or a 
 run_as: null # command or program, for a command without braces; null: quorumlab tries the command
 python: null # interpreter that has the model's dependencies; null: quorumlab's
 parameters: {} # model arguments; omitted ones keep their defaults
+config_name: null # a Hydra application's --config-name; null: that of its decorator
 # intervention: {step: 400, tax: 0.01} # change the model during a run; see docs/guides/interventions.md
 parameter_file: null # a JSON, YAML, TOML, INI or Python file that the model reads its parameters from
 templates: [] # text files with {{name}} and {{seed}}

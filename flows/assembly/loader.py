@@ -56,7 +56,7 @@ class Loader:
         Raises:
             ConfigurationError: it cannot be composed, or does not fit its model.
         """
-        composed = read_values(self.config_name, overrides)
+        composed = read_values(self.config_name, overrides, self._is_hydra_app)
         composed.values.pop("choices", None)  # `choices` is used only by forms
         self.note_policies_of(composed.points)
         values = self.without_offer(composed, overrides)
@@ -66,6 +66,11 @@ class Loader:
         resolve = partial(resolved, composed.composition)
         values |= interpolations_in(values["model"], written, resolve)
         return Loaded(values, composed.points, written)
+
+    def _is_hydra_app(self, values: Values) -> bool:
+        binder = self.binder(values["model"])
+        binder.include(self._policies)
+        return binder.is_hydra_app(values)
 
     def binder(self, model: str) -> Binder:
         """Return this experiment's binder of a model."""

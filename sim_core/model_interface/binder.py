@@ -41,6 +41,11 @@ class Binder:
         """
         return Preparation.of(self._model).complete(values)
 
+    def is_hydra_app(self, values: dict[str, Any]) -> bool:
+        """Return whether the parameters in composed values are the overrides of a Hydra application."""
+        del values
+        return False
+
     def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
         """Return the stored settings of an earlier release as today's `complete` would make them."""
         return values

@@ -31,6 +31,7 @@ Task = Literal[
     "own_way",
     "end",
     "spell",
+    "compose",
     "seeds",
     "script",
     "measure",
@@ -46,6 +47,10 @@ class Request(TypedDict, total=False):
     parameters: Values
     recorded: Values  # for reporters: all parameters with their plain defaults, and the seeds
     classes: Values
+    config_name: str | None  # of a Hydra application
+    options: (
+        Values  # of its config groups, while `parameters` has its other overrides and the seeds
+    )
     steps: int
     is_open: bool  # whether the steps are only a bound, which the model must not know
     collect: Values

@@ -200,6 +200,8 @@ class External(
                 identity["indirect_libraries"] = True
         if settings.stamp and settings.binding is not None and settings.binding.kind == "steps":
             identity["guesses"] = settings.binding.model_dump(mode="json", include=FROM_THE_TRIAL)
+        if settings.binding is not None and settings.binding.groups:
+            identity["groups"] = list(settings.binding.groups)
         if settings.isolation != "none":  # all other kinds give the same results
             del identity["isolation"]
         if settings.seeding != "separate":  # earlier releases had no such setting

@@ -151,7 +151,7 @@ def resolved(composition: Composition) -> Values:
     if not any("${" in text for text in texts.values()):
         return dict(copied(composition.values))
     # `${hydra:KEY}` needs a running Hydra job, so it becomes a plain reference.
-    values = _replace_in_strings(composition.values, "${hydra:", "${hydra.")
+    values = replace_in_strings(composition.values, "${hydra:", "${hydra.")
     # The overrides of a study's points are resolved later, in each point.
     points = {key: values.pop(key) for key in ("points",) if key in values}
     if _ties_steps_to_a_default(texts, values):  # escaped, so that the model gets the reference
@@ -201,11 +201,12 @@ def _with_formulas(value: Any, key: str = "") -> Any:
     return rewritten
 
 
-def _replace_in_strings(value: Any, old: str, new: str) -> Any:
+def replace_in_strings(value: Any, old: str, new: str) -> Any:
+    """Return nested values with a substring replaced in all strings."""
     if isinstance(value, dict):
-        return {key: _replace_in_strings(part, old, new) for key, part in value.items()}
+        return {key: replace_in_strings(part, old, new) for key, part in value.items()}
     if isinstance(value, list):
-        return [_replace_in_strings(part, old, new) for part in value]
+        return [replace_in_strings(part, old, new) for part in value]
     return value.replace(old, new) if isinstance(value, str) else value
 
 

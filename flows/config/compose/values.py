@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -12,6 +12,11 @@ from omegaconf import OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 from yaml import YAMLError  # type: ignore[import-untyped]
 
+from quorumlab.flows.config.compose.app_options import (
+    check_not_replaced,
+    in_written_order,
+    with_options,
+)
 from quorumlab.flows.config.compose.merge import (
     Composition,
     provide_plugins,
@@ -51,17 +56,34 @@ class Composed(NamedTuple):
     """What the values were resolved from."""
 
 
-def read_values(config_name: str, overrides: Sequence[Override]) -> Composed:
+def read_values(
+    config_name: str,
+    overrides: Sequence[Override],
+    is_hydra_app: Callable[[dict[str, Any]], bool] | None = None,
+) -> Composed:
     """Return the composed values and the study's points, without starting a model.
 
-    Call this function inside a `with initialized(...)` block.
+    Call this function inside a `with initialized(...)` block. `is_hydra_app` is asked about the values
+    only if the parameters would be others for such an application.
 
     Raises:
         ConfigurationError: Hydra cannot compose the values, or they do not describe an experiment.
     """
     provide_plugins(overrides)
     with explained(overrides):
-        composition = unresolved(config_name, overrides)
+        composition = in_written_order(unresolved(config_name, overrides), overrides)
+    if is_hydra_app and (of_app := with_options(composition, overrides)):
+        composed = _values_of(of_app, config_name, overrides)
+        if is_hydra_app(composed.values):
+            return composed
+        check_not_replaced(overrides)
+    return _values_of(composition, config_name, overrides)
+
+
+def _values_of(
+    composition: Composition, config_name: str, overrides: Sequence[Override]
+) -> Composed:
+    with explained(overrides):
         values = resolved(composition)
     title = composition.hydra["runtime"]["choices"].get("study")
     for override in overrides:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import os
 import re
 import shlex
@@ -58,6 +59,31 @@ def program_settings(model: str, python: Path | None, source: str) -> dict[str, 
     return {"program": model, "python": str(interpreter(python))}
 
 
+def with_hydra_main(program: str) -> str:
+    """Return `FILE.py:NAME` for a file that only calls its one `@hydra.main`, and else the program."""
+    if not (is_script(program) and program.endswith(".py")):
+        return program
+    try:
+        statements = ast.parse((project_folder() / program).read_bytes()).body
+    except OSError, SyntaxError:  # it stays a script or command, whose error says more
+        return program
+    mains = [
+        each.name
+        for each in statements
+        if isinstance(each, ast.FunctionDef)
+        and any(ast.unparse(line).startswith("hydra.main(") for line in each.decorator_list)
+    ]
+    guarded = {
+        ast.unparse(line)
+        for each in statements
+        if isinstance(each, ast.If) and "__name__" in ast.unparse(each.test)
+        for line in each.body
+    }
+    if len(mains) == 1 and guarded <= {f"{mains[0]}()", f"sys.exit({mains[0]}())"}:
+        return f"{program}:{mains[0]}"
+    return program
+
+
 def _needs_a_shell(command: str) -> bool:
     """Return whether a command may start with shell syntax, as in `cd src && make`."""
     return (
@@ -88,6 +114,7 @@ def located(values: Mapping[str, Any]) -> dict[str, str]:
     """
     paths = {}
     program = values.get("program")
+    program = with_hydra_main(program) if isinstance(program, str) else program
     python = values.get("python")
     if isinstance(program, str) and (parts := parts_of(program)) and parts[0].endswith(".py"):
         file = project_folder() / Path(parts[0]).expanduser()

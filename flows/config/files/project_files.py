@@ -72,6 +72,8 @@ class ProjectFile:
     """The file's unresolved values, by their dotted keys in the configuration."""
     scalars: tuple[Scalar, ...]
     """Its numbers and booleans as they are written, with such keys too."""
+    parameters: dict[str, Any]
+    """Its section `parameters`, as written."""
 
 
 class ProjectSearchPath(SearchPathPlugin):
@@ -184,7 +186,9 @@ class ProjectSource(FileConfigSource):
             )
         keyed = tuple(x._replace(key=f"{prefix}.{x.key}".removeprefix(".")) for x in scalars)
         values = dict(leaves(content, prefix))
-        _read.get()[file] = ProjectFile(in_project(file), name, values, keyed)
+        section = None if prefix else content.get("parameters")
+        parameters = section if isinstance(section, dict) else {}
+        _read.get()[file] = ProjectFile(in_project(file), name, values, keyed, parameters)
         return result
 
 

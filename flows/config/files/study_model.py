@@ -25,7 +25,7 @@ from os.path import expanduser, realpath
 from typing import Any
 
 from quorumlab.flows.config.files.choices import choices_of
-from quorumlab.flows.config.files.programs import program_settings
+from quorumlab.flows.config.files.programs import program_settings, with_hydra_main
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import loaded, model_names
 from quorumlab.sim_core.model_process.programs import parts_of
@@ -103,7 +103,7 @@ def _models_with(program: str, programs: Mapping[str, str]) -> list[str]:
 
 def _identity(program: str) -> tuple[str, str]:
     """Return what all spellings of a program share, such as `shop.py:f`, `./shop.py:f` and `shop:f`."""
-    file, name = parts_of(program) or (program, "")
+    file, name = parts_of(with_hydra_main(program)) or (program, "")
     if name and not file.endswith(".py"):
         file = f"{file.replace('.', '/')}.py"
     return realpath(project_folder() / expanduser(file)), name  # noqa: PTH111 - may be a command

@@ -9,6 +9,7 @@ from typing import Any
 from quorumlab.flows.config.parse.names import as_typed_key
 from quorumlab.flows.config.parse.override import Override
 from quorumlab.flows.config.parse.spelling import override_value
+from quorumlab.sim_core.runs.points.options import with_option
 from quorumlab.sim_core.schema import copied
 
 Rows = Sequence[Sequence[Override]]
@@ -33,7 +34,7 @@ def set_names(values: dict[str, Any], names: Sequence[str], value: Any) -> None:
 def _with_value(section: Any, names: Sequence[str], value: Any) -> Any:
     """Return a section with a value below it. A number selects an element of a list."""
     if not names:
-        return value
+        return with_option(section, value)
     name, *rest = names
     if isinstance(section, list) and name.isdecimal() and int(name) < len(section):
         index = int(name)

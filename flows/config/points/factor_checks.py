@@ -18,6 +18,7 @@ from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.runs.planning.plan import STEPS_ARE_NO_FACTOR
 from quorumlab.sim_core.runs.planning.point_maker import KEEP, value_at, with_given
 from quorumlab.sim_core.runs.points.derived import ABSENT, INTERPOLATIONS, is_within, part_at
+from quorumlab.sim_core.runs.points.options import OPTION
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.factors import Factor, bounded
@@ -145,7 +146,8 @@ def expect_settable_later(ends: Mapping[str, Sequence[Any]], compose: Compose) -
     """Check that `with_given` is right for keys whose values are drawn or searched for.
 
     A model's parameters and the values of an intervention are not compared. They only reach the
-    model's code, and composing their extreme values would start trials of the model.
+    model's code, and composing their extreme values would start trials of the model. The options of
+    an application's config groups are compared, since they may bring other seeds.
 
     Args:
         ends: The values with which to check each key.
@@ -155,7 +157,9 @@ def expect_settable_later(ends: Mapping[str, Sequence[Any]], compose: Compose) -
         ConfigurationError: the model completes its settings differently for one of these values.
     """
     keys = [key for key in ends if not is_within(key, ["parameters", INTERVENTION])]
-    values = compose([]) if keys else {}
+    named = [key for key in ends if any(isinstance(value, str) for value in ends[key])]
+    values = compose([]) if keys or named else {}
+    keys += [key for key in named if part_at(values, f"{key}.{OPTION}") is not ABSENT]
     if not values or not isinstance(load_model(values["model"]), Preparation):
         return
     for key in (key for key in keys if part_at(values, key) is not ABSENT):

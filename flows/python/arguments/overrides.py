@@ -288,12 +288,19 @@ def _expect_no_duplicates(from_arguments: Sequence[str], others: Sequence[str]) 
     for position, override in enumerate(from_arguments):
         key = key_of(override)
         for other in (*from_arguments[:position], *others):
-            if overlap([key], [key_of(other)]):
+            if overlap([key], [key_of(other)]) and not _may_be_option_and_key(override, other):
                 argument = next((name for name in KEYS if KEYS[name] == key), key.split(".")[0])
                 argument = argument if argument in (*KEYS, "intervention") else "parameters"
                 raise ConfigurationError(
                     f'{key} is given twice: in {argument}=..., and as "{shortened(other)}". Remove one'
                 )
+
+
+def _may_be_option_and_key(*overrides: str) -> bool:
+    """Return whether one is a parameter's string, and the other a key inside. An application takes both."""
+    outer, inner = sorted(overrides, key=key_of)
+    is_string = re.match(r"parameters\.[^.=]+=['\"A-Za-z_]", outer) is not None
+    return is_string and key_of(outer) != key_of(inner)
 
 
 def _expect_python(model: Any, names: Sequence[str]) -> None:

@@ -46,7 +46,7 @@ from .arguments import (
     make_object,
     parameters_of,
 )
-from .hydra_app import describe_app, overrides_of, run_app
+from .hydra_app import arguments_of, describe_app, run_app
 from .lazy_annotations import signature_of
 from .loading import find
 from .source import names_in, returned_names
@@ -156,16 +156,18 @@ class HydraApp(Function):
     """A function that is decorated with `hydra.main`."""
 
     def signature(self) -> Values:
-        """Return the keys of its configuration."""
+        """Return that it takes any key."""
         return describe_app(self.factory)
 
-    def overrides(self, given: Values, request: Request) -> list[str]:
+    def overrides(self, request: Request) -> list[str]:
         """Return the arguments of its command line."""
-        return overrides_of(self.factory, given, request["known"]["app"])
+        options, values = request["options"], request["parameters"]
+        return arguments_of(self.factory, request["config_name"], options, values)
 
     def start(self, given: Values, request: Request) -> Finished:
         """Run the application."""
-        return Finished(run_app(self.factory, self.overrides(given, request)))
+        del given  # the request has them as flat overrides
+        return Finished(run_app(self.factory, self.overrides(request)))
 
 
 class Method(Function):

@@ -43,6 +43,7 @@ from ..calling.adapters import Finished, Function, HydraApp, Method, Steps, adap
 from ..calling.arguments import describe, docstrings_of, parameters_of
 from ..calling.earlier_modules import todays_module
 from ..calling.facts import facts_of
+from ..calling.hydra_app import compose_app
 from ..calling.intervention import Intervention
 from ..calling.loading import (
     ImportedTwice,
@@ -167,13 +168,11 @@ class PythonModel:
         is_shared = not (used or has_state)
         # What a machine loads at every start, as `sitecustomize`, must not change a guess.
         trees = syntax_trees(f for n, f in own.items() if earlier.get(n) is not sys.modules[n])
-        app = facts["signatures"][""] if facts["form"] == "hydra" else None
-        if app is None:  # the defaults of an app are in its YAML files
+        if facts["form"] != "hydra":  # the defaults of an app are in its YAML files
             facts["signatures"] = without_computed(facts["signatures"], factory, own.values())
         return {
             **facts,
             "known": {
-                "app": app,
                 "used": used,
                 "own": list(own),
                 "is_shared": is_shared,
@@ -267,6 +266,10 @@ class PythonModel:
         adapter.passed.clear()
         if task == "spell":
             yield {"done": True, "found": self._spell(adapter, request)}
+            return
+        if task == "compose":
+            found = compose_app(adapter.factory, request["config_name"], request["parameters"])
+            yield {"done": True, "found": found}
             return
         given = with_seeds(request["parameters"], request["seeds"])
         try:
@@ -458,7 +461,7 @@ class PythonModel:
         if isinstance(adapter, HydraApp):
             code = {
                 "app": speller.text(adapter.factory),
-                "overrides": adapter.overrides(given, request),
+                "overrides": adapter.overrides(request),
             }
         elif isinstance(adapter, Steps) and (simulator := adapter.new_simulator(speller.make)):
             code["simulator"] = simulator.text

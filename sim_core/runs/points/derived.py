@@ -23,6 +23,7 @@ from quorumlab.sim_core.runs.points.formulas import (
     interpolations,
     with_interpolations,
 )
+from quorumlab.sim_core.runs.points.options import OPTION, with_option
 from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError
 
@@ -211,7 +212,10 @@ def overlap(some: Collection[str], others: Collection[str]) -> bool:
 
 
 def part_at(values: Any, key: str) -> Any:
-    """Return the value at a dotted key, or `ABSENT`. Numbers index into lists."""
+    """Return the value at a dotted key, or `ABSENT`. Numbers index into lists.
+
+    The value of an application's config group is its option.
+    """
     for name in key.split("."):
         if isinstance(values, Mapping):
             values = values.get(name, ABSENT)
@@ -219,7 +223,7 @@ def part_at(values: Any, key: str) -> Any:
             values = values[int(name)]
         else:
             return ABSENT
-    return values
+    return values.get(OPTION, values) if isinstance(values, dict) else values
 
 
 def _put(values: Values, key: str, value: Any) -> None:
@@ -229,7 +233,7 @@ def _put(values: Values, key: str, value: Any) -> None:
 
 def _replaced(section: Any, path: list[str], value: Any) -> Any:
     if not path:
-        return value
+        return with_option(section, value)
     name, *rest = path
     if isinstance(section, list | tuple):
         return [

@@ -9,6 +9,7 @@ from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, is_within
+from quorumlab.sim_core.runs.points.options import OPTION
 
 Scalar = str | int | float | bool | None
 
@@ -134,14 +135,15 @@ def short_names(names: Iterable[str]) -> dict[str, str]:
 
 
 def flatten(value: Mapping[str, Any], prefix: str = "") -> dict[str, Scalar]:
-    """Flatten settings to dotted keys. `kind` becomes the group's value, and lists become JSON.
+    """Flatten settings to dotted keys. `kind` or `OPTION` becomes the group's value, and lists become JSON.
 
     >>> flatten({"policy": {"kind": "strict", "adapts": True}, "n": [1, 2]})
     {'policy': 'strict', 'policy.adapts': True, 'n': '[1, 2]'}
     """
     flat: dict[str, Scalar] = {}
+    choice = OPTION if OPTION in value else "kind"
     for key, part in value.items():
-        name = prefix if key == "kind" else f"{prefix}.{key}" if prefix else key
+        name = prefix if key == choice else f"{prefix}.{key}" if prefix else key
         if isinstance(part, Mapping):
             flat |= flatten(part, name)
         elif isinstance(part, list):

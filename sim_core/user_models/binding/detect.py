@@ -10,7 +10,7 @@
    `model_process/calling/unstepped.py`). A class that has no such method is stepped after all.
    If the user asks a function for several steps, the model that it returns is stepped. Nothing else
    can decide that, because a function may just as well return a model that has finished its run.
-2. The parameters that take seeds (`seeds.py`).
+2. The parameters that take seeds (`seeds.py`), and for a Hydra application its groups (`hydra_app.py`).
 3. The number of steps (`_steps`, `run_length.py`), and which generators need seeds of their own (`_seeding`).
 4. For a class that is stepped, what ends a run and when its values are read (`_of_steps`).
 
@@ -51,6 +51,7 @@ from quorumlab.sim_core.user_models.binding.attribute_advice import (
     attribute_advice,
     stepping_advice,
 )
+from quorumlab.sim_core.user_models.binding.hydra_app import composed_app, with_options
 from quorumlab.sim_core.user_models.binding.seeds import SeedGuess
 from quorumlab.sim_core.user_models.binding.trials.first_steps import trial_of
 from quorumlab.sim_core.user_models.binding.trials.memory import Trials
@@ -102,7 +103,16 @@ def detected(
     expect_python_object(settings, kind)
     _expect_parquet_reader(settings, description)
     signature = loaded.signature_as(settings, kind, method)
-    seeds = SeedGuess(settings, kind, signature, description.get("seed_words", []))
+    app = composed_app(settings, loaded, trials) if kind == "hydra" else None
+    if app is not None:
+        settings = with_options(settings, app)
+    elif settings.config_name is not None:
+        raise ConfigurationError(
+            f"{name_of(settings.program)} is no function with @hydra.main. Remove this setting",
+            key="config_name",
+        )
+    places = app.signature if app else signature
+    seeds = SeedGuess(settings, kind, places, description.get("seed_words", []))
     seed_names = [*filter(None, [seeds.first]), *seeds.further]
     way_out = _other_method(settings, description, method)
     way_out = way_out or attribute_advice(settings, description, signature, method)
@@ -122,6 +132,7 @@ def detected(
     binding = Binding(
         kind=kind,
         method=method,
+        groups=app.groups if app else None,
         names=signature.get("names", ()),
         guessed=_true_keys(guessed),
         extras=(FURTHER_PLACES,) if seeds.has_further_places else (),

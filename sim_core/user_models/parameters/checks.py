@@ -149,8 +149,7 @@ def _how_to_insist(given: Given) -> str:
 
 def unmentioned(given: Given, words: Collection[str]) -> Doubt | None:
     """Return a note on a name that only `**kwargs` takes. The model may pass it on to a library."""
-    is_open = given.owner.get("is_data") or given.owner.get("has_config")
-    if is_open or given.name[-1:].isdigit() or not _is_unknown(given, words):
+    if given.owner.get("is_data") or given.name[-1:].isdigit() or not _is_unknown(given, words):
         return None
     text = "The model takes any name, and its code does not mention {subjects}"
     return Doubt("not-mentioned", text, (given.key,))

@@ -192,6 +192,8 @@ def call_of(settings: ExternalSettings, signature: Values) -> Call:
     given |= {
         name: {} for name in (*sorted(needed), *makers_of(settings)) if given.get(name) is None
     }
+    if settings.config_name or signature.get("has_config"):  # Hydra checks its overrides
+        return Call(given, [])
     return Call(given, list(given_values(given, signature, settings.classes)))
 
 

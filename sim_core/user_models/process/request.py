@@ -26,8 +26,9 @@ from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.model_process.generators import derived_seed
 from quorumlab.sim_core.model_process.messages import Request
-from quorumlab.sim_core.model_process.nested import with_values
+from quorumlab.sim_core.model_process.nested import NUMBER_KEYS, REPLACE, with_values
 from quorumlab.sim_core.model_process.protocol import APPLY, Values
+from quorumlab.sim_core.runs.points.options import dotted
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.user_models.edits.editing import value_at
 from quorumlab.sim_core.user_models.parameters.fixed_seeds import (
@@ -156,6 +157,8 @@ def prepared_request(
         "known": None if binding.kind == "script" else loaded.description.get("known"),
     }
     _put_seeds_into_literals(request)
+    if binding.kind == "hydra":
+        request |= _overrides(request, settings)
     if settings.collect.reporters is not None:
         request["recorded"] = _with_seeds(settings.parameters, seeds)
     step = settings.intervention.get(STEP)
@@ -173,6 +176,21 @@ def prepared_request(
         request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
         request["constants"] = [*settings.parameters, *seeds]
     return request
+
+
+def _overrides(request: Request, settings: ExternalSettings) -> Request:
+    """Return the fields from which a Hydra application's command line is made."""
+    values = {
+        name: value
+        for name, value in dotted(request["parameters"])
+        if not name.endswith((NUMBER_KEYS, REPLACE))
+    }
+    options = {
+        group: values.pop(group if group in values else group[1:])  # its + may be ours
+        for group in binding_of(settings).groups or ()
+    }
+    values |= {path: seed for path, (_, seed) in request["seeds"].items()}
+    return {"config_name": settings.config_name, "options": options, "parameters": values}
 
 
 def _with_seeds(parameters: Values, seeds: dict[str, tuple[str, int]]) -> Values:

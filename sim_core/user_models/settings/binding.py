@@ -22,6 +22,7 @@ If you change a guess, raise the stamp (`stamp.py`). These fields do affect the 
 
 - `stop_when`, `read_again` and `extras` may rest on the trial, which can show more at one point than at
   another. They enter the key.
+- `groups` has the order of added groups, which the parameters alone do not keep. It enters the key.
 - `confirmed` names settings that only repeat what would have been guessed. They are left out of the
   key, so that writing a guess down does not repeat the runs.
 """
@@ -84,6 +85,9 @@ class Binding(Frozen):
     kind: Kind
     method: str = ""
     """The method that does a whole run, if one does."""
+    groups: Added[tuple[str, ...] | None] = None
+    """The parameters that choose options of a Hydra application's config groups, in their order and
+    with the `+` that Hydra needs. None if Hydra has refused the overrides, and for other models."""
     seed_parameter: str | None = None
     seed_type: SeedType = "int"
     further_seeds: dict[str, SeedType] = Field(default_factory=dict)

@@ -160,6 +160,8 @@ class ExternalSettings(ModelSettings):
         default_factory=dict
     )
     """The arguments that quorumlab passes to the model, apart from the seed."""
+    config_name: Added[str | None] = Field(None, pattern=r"^\w[\w./-]*$")
+    """The configuration of a Hydra application, as its `--config-name` would choose it."""
     intervention: Added[
         Annotated[
             dict[str, JsonValue], WrapValidator(_allowing_infinity), AfterValidator(checked_section)

@@ -111,7 +111,7 @@ def project(tmp_path_factory):
         ("shop/model.py:run", 4),
         ("town/model.py:run", 2),
         ("town/script.py:run", 2),
-        ("app/app.py:bare parameters.cfg.beds=2", 3),
+        ("app/app.py:bare parameters.beds=2", 3),
         ("app/app.py:main parameters.ward=large parameters.load=8", {"wait": 2, "got": SEEDS[0]}),
     ],
 )

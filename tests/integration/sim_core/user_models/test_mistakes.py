@@ -110,6 +110,7 @@ SEARCH = (
 PROGRAM = "run_as=program simulation.steps=3"
 
 REFUSED = {
+    "app.py:main parameters.hydra.verbose=true": "parameters.hydra.verbose is not a key of the application",
     "m.py:f parameters=5": "parameters takes names and values: parameters.NAME=VALUE",
     "m.py:f run_as=command": "run_as=command is for commands, but m.py:f runs in Python",
     "m.py:f stop_when=done": "stop_when is for a class that is run by step(), but m.py:f is not",
@@ -151,7 +152,6 @@ FAILED = {
     f"m.py:writes collect.file=a.csv parameters.name=a.csv parameters.size={2**24 + 1}": (
         "collect.file=a.csv is larger than 16 MiB: write a summary"
     ),
-    "app.py:main parameters.hydra.verbose=true": "parameters.hydra is not a key of the application",
     "process.py:car": "the model is a SimPy process, which an environment must run",
     "quiet.py": "quiet.py reported no number. Print lines such as 'wait: 2.5'",
     "quiet.py collect.reporters=reporters/empty.py": "gave a number: counts() returned {}",

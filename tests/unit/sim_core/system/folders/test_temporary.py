@@ -101,7 +101,7 @@ def test_no_other_module_makes_temporary_folders():
         f.name for f in files if re.search(rb"(mkdtemp|TemporaryDirectory)\(", f.read_bytes())
     }
     within_ours, of_scripts = (
-        {"handle.py", "run_files.py", "hydra_app.py"},
+        {"handle.py", "run_files.py"},
         {"editing.py", "starting.py"},
     )
     assert makers == {"temporary.py", "user_folders.py"} | within_ours | of_scripts
