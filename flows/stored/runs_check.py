@@ -111,7 +111,7 @@ def renewals(named: NamedPlan, say: Say) -> dict[str, dict[str, str]]:
                 from quorumlab.sim_core.user_models.running.repeated_run import renewed_version
 
                 say(reason)
-                version = renewed_version(settings)
+                version = renewed_version(settings, has_changed=reason == DIFFERS)
                 found[settings.frozen] = {"code": version.code, "frozen": version.id}
     return found
 

@@ -55,13 +55,17 @@ def _start_dry(
     return ExternalRun(settings, replicates[0], options, is_dry=True)
 
 
-def renewed_version(settings: ExternalSettings) -> Version:
-    """Return a model's version with a code hash that has no runs. Later commands find that hash too."""
+def renewed_version(settings: ExternalSettings, *, has_changed: bool) -> Version:
+    """Return a model's version with a code hash that has no runs. Later commands find that hash too.
+
+    `has_changed` is False if no repeated run has shown a change.
+    """
     store = VersionStore(settings.workspace)
     old = store.version(settings.frozen)
     here = old.model_copy(update={"workspace": store.workspace, "start": store.start_of(old)})
     code = with_code_hash(here, old.libraries, name_of(settings.program), None, fresh=True).code
-    changes = {"code": code, "outside": old.outside | {BEYOND_FILES: code}}
+    named = BEYOND_FILES if has_changed else f"possibly {BEYOND_FILES}"
+    changes = {"code": code, "outside": old.outside | {named: code}}
     version = Version(**old.model_dump() | changes)
     hold(version, {})
     return version
