@@ -10,9 +10,13 @@ must not mix the two. But to start over can cost days, and most models are unaff
 | has results | Its oldest run is repeated. It goes on if that is identical, and otherwise starts over. |
 | has only checkpoints | It goes on. Each checkpoint checks itself, and its run starts over if that fails. |
 
+The repeated run also decides on another version of Python, and on the libraries that the model has from
+quorumlab's own environment. Their change may affect only some points, so a sample of the other points is
+then repeated too. Other libraries in the model's own environment are refused.
+
 An experiment that goes on keeps its settings and its keys, so no new experiment reuses its runs. One that
-starts over gets today's binding and stamp, and `tasks/history/growth.py` then keeps the old one under a
-dated name.
+starts over gets today's binding, libraries and stamp, and `tasks/history/growth.py` then keeps the old one
+under a dated name.
 """
 
 from __future__ import annotations
@@ -35,6 +39,7 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.stages.plan import renewed
 
 
@@ -67,7 +72,7 @@ def _may_go_on(config: ExperimentConfig) -> bool:
 
 def _repeats_its_oldest_run(ledger: Ledger, stored: Experiment) -> bool:
     """Return whether the oldest result is the same today, or True if there is no result."""
-    from quorumlab.flows.archive.repeating import repeat
+    from quorumlab.flows.archive.repeating import repeat, sample_of
     from quorumlab.sim_core.runs.same_run import Agreement
 
     damaged = {row.id for row in runs_with_lost_tables(ledger, stored.name)}
@@ -75,11 +80,18 @@ def _repeats_its_oldest_run(ledger: Ledger, stored: Experiment) -> bool:
     oldest = min(rows, key=lambda row: (row.id in damaged, row.id), default=None)
     if oldest is None:
         return True
-    # Other libraries would stop the experiment in any case, so no run is spent to learn that.
+    # A changed input would stop the experiment in any case, so no run is spent to learn that.
     spec = stored_plan(ledger, stored, [oldest]).runs[-1].spec
     binder_of(spec.model, experiment=stored.name).check(spec.resolved().config)
     note_early(f"{stored.name} is from an earlier release, so one of its runs is repeated first")
-    ((agreement, _, explanation),) = repeat(ledger, stored, [oldest], lambda _: None).runs
+    first = repeat(ledger, stored, [oldest], lambda _: None)
+    runs = first.runs
+    if first.libraries and runs[0][0] == Agreement.IDENTICAL:
+        others = {row.point: row for row in each_run(ledger, stored.name, HAS_RESULT)}
+        if sample := sample_of([others[point] for point in sorted(others.keys() - {oldest.point})]):
+            note_early(f"{listed(first.libraries)}, so runs of other points are repeated too")
+            runs = repeat(ledger, stored, sample, lambda _: None).runs
+    agreement, row, explanation = max(runs, key=lambda run: run[0])
     if agreement != Agreement.IDENTICAL:
-        note_early(for_terminal(f"run {oldest.run_key[:12]} is not confirmed: {explanation}").plain)
+        note_early(for_terminal(f"run {row.run_key[:12]} is not confirmed: {explanation}").plain)
     return agreement == Agreement.IDENTICAL

@@ -56,6 +56,7 @@ from quorumlab.sim_core.user_models.reuse.frozen import (
     expect_unchanged,
     moved_program,
     todays_version,
+    with_installed_libraries,
 )
 from quorumlab.sim_core.user_models.settings.binding import FirstLook
 from quorumlab.sim_core.user_models.settings.external import (
@@ -228,6 +229,8 @@ class ExternalBinder(Binder):
         if is_old_default or Project.of(self._model).own_steps(values):
             values = values | {"simulation": values["simulation"] | {"steps": None}}
         if values["frozen"]:
+            version = with_installed_libraries(_settings_in(values))
+            values = values | {"frozen": version.id, "code": version.code}
             return self._bound(_settings_in(values), values)
         if not values["checkpoints"]:  # the release stored an interval that had no effect
             values = values | {"checkpoint": values["checkpoint"] | {"every": None}}

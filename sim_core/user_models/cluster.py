@@ -137,7 +137,8 @@ def on_node(
     found = loaded.process().description["libraries"] | executable_of(settings)
     # `LoadedModel` has compared the libraries that the node has. A missing one counts too, because a
     # model may go on without it, in another way.
-    needed = {n: v for n, v in version.libraries.items() if n in version.modules or n in found}
+    required = loaded.required_libraries
+    needed = {n: v for n, v in required.items() if n in version.modules or n in found}
     if changes := library_differences(needed, {n: found[n] for n in needed.keys() & found}):
         raise ModelFailed(f"it has other libraries: {listed(changes)}")
     return settings

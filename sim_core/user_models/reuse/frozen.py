@@ -37,7 +37,7 @@ from quorumlab.sim_core.system.machine.operating_system import can_fork
 from quorumlab.sim_core.system.machine.paths import is_path, relative_name
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.process.pool import adopt, described
+from quorumlab.sim_core.user_models.process.pool import adopt, described, loaded_model_of
 from quorumlab.sim_core.user_models.reuse.earlier import EARLIER
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.intervention import locations_of
@@ -113,6 +113,27 @@ def todays_version(
     version = with_code_hash(draft, libraries, program, experiment, fresh=source.fresh)
     hold(version, {})
     adopt(loaded, version)
+    return version
+
+
+def with_installed_libraries(settings: ExternalSettings) -> Version:
+    """Return the version of an earlier release's experiment, with the libraries that it runs with today.
+
+    Raises:
+        UserError: the model cannot be loaded.
+    """
+    from quorumlab.sim_core.user_models.reuse.code_hash import with_code_hash
+
+    store = VersionStore(settings.workspace)
+    stored = store.version(settings.frozen)
+    installed = described(loaded_model_of(settings))["libraries"]
+    if all(installed.get(name, was) == was for name, was in stored.libraries.items()):
+        return stored
+    here = stored.model_copy(update={"workspace": store.workspace, "start": store.start_of(stored)})
+    libraries = installed | executable_of(settings)
+    code = with_code_hash(here, libraries, name_of(settings.program), None, fresh=False).code
+    version = Version(**stored.model_dump() | {"libraries": libraries, "code": code})
+    hold(version, {})
     return version
 
 

@@ -5,7 +5,8 @@ import random
 import re
 import signal
 import sqlite3
-from contextlib import closing, contextmanager
+import sys
+from contextlib import closing, contextmanager, nullcontext
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -15,7 +16,8 @@ import quorumlab
 from quorumlab.sim_core.user_models import binder
 from quorumlab.sim_core.user_models.binding.trials import first_steps
 from quorumlab.sim_core.user_models.edits import editing
-from quorumlab.sim_core.user_models.process import request
+from quorumlab.sim_core.user_models.process import loaded_model, pool, request
+from quorumlab.sim_core.user_models.reuse import frozen
 from quorumlab.sim_core.user_models.settings import stamp
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import Program
@@ -130,6 +132,53 @@ def test_resume_goes_on_if_a_repeated_run_agrees():
     assert results("e") == by_hand(3)
     assert said("replay", old.keys[0]).count(old.runs[0]["ledger_head"][:12]) == 2
     assert "(0 reused)" in ran(*WORDS, "experiment.replicates=3").said
+
+
+@contextmanager
+def other_libraries(**versions):
+    """Let the experiments of this block record other versions than the installed ones."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(frozen, "executable_of", lambda _: versions)
+        patch.setattr(loaded_model, "library_differences", lambda *_: [])
+        yield
+    while pool._loaded_models:
+        pool._loaded_models.popitem()[1].close()
+
+
+@pytest.mark.parametrize("has_other_seeds", [False, True])
+def test_repeated_run_decides_after_an_upgrade_of_python(has_other_seeds):
+    with another_release(has_other_seeds=has_other_seeds), other_libraries(python="3.11"):
+        ran(*WORDS, name="e")
+    text = said("resume", "e", "experiment.replicates=3")
+    assert ("starts over" in text) == has_other_seeds
+    assert results("e") == by_hand(3)
+    assert "ledger verified" in said("verify", "e")
+
+
+def test_upgrade_that_changes_a_later_point_starts_over(monkeypatch):
+    with another_release(), other_libraries(python="3.11"), monkeypatch.context() as patch:
+        call_of = loaded_model.call_of
+
+        def as_before(settings, signature):
+            slower = settings.model_copy(update={"parameters": {"pace": 1}})
+            return call_of(slower, signature)
+
+        patch.setattr(loaded_model, "call_of", as_before)
+        write({"m.py": "def run(pace=1, seed=0): return {'x': pace}"})
+        old = ran("-m", "--model", "m.py:run", "parameters.pace=1,2", "check_seed=false", name="e")
+    assert old.values("x") == [1, 1, 1, 1]
+    assert "starts over" in said("resume", "e", "experiment.replicates=3")
+    assert results("e") == [1, 1, 1, 2, 2, 2]
+
+
+@pytest.mark.parametrize("is_upgraded", [False, True])
+def test_libraries_that_no_upgrade_has_changed_are_refused(is_upgraded):
+    write({"walk.py": f"import yaml\n{WALK}"})
+    own_python = ("--python", sys.executable) if is_upgraded else ()
+    with another_release() if is_upgraded else nullcontext(), other_libraries(yaml="1.0"):
+        ran(*WORDS, *own_python, name="e")
+    done = call("resume", "e", "experiment.replicates=3", columns=400)
+    assert (done.code, "yaml" in done.err) == (2, True), done
 
 
 def test_unnamed_experiment_is_extended_under_its_name():

@@ -10,7 +10,6 @@ from typing import Any
 import psycopg
 import pytest
 
-from quorumlab.sim_core.user_models.process import loaded_model
 from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import Program
@@ -51,17 +50,6 @@ def unpack(tmp_path, request, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with own_environment():
         yield unpacked
-
-
-@pytest.fixture
-def same_python(monkeypatch):
-    """Stand for a user whose release has run in today's Python. Up to 0.8.0, they ran in 3.11."""
-    differences = loaded_model.library_differences
-    monkeypatch.setattr(
-        loaded_model,
-        "library_differences",
-        lambda *both: differences(*(each | {"python": "any"} for each in both)),
-    )
 
 
 def restore(folder: Path, url: str) -> None:

@@ -110,7 +110,6 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
 
 
 @pytest.mark.nightly_except("5c4aa13-sweep")
-@pytest.mark.usefixtures("same_python")
 @pytest.mark.parametrize(
     ("commit", "name"), [("ab4ed16", "sweep"), ("5c4aa13", "sweep"), ("9c10224", "walk")]
 )
@@ -170,7 +169,6 @@ def test_notes_and_files_in_the_mlflow_runs_of_a_release_stay(unpack, archive):
 
 @pytest.mark.parametrize("archive", ALL)
 @pytest.mark.nightly
-@pytest.mark.usefixtures("same_python")
 def test_replay_agrees_with_the_stored_runs(unpack, archive):
     old = unpack(archive)
     for name, runs in old.expected.items():
@@ -186,7 +184,6 @@ def test_replay_agrees_with_the_stored_runs(unpack, archive):
     ("release", "names"), [("5c4aa13", ["shop"]), ("9c10224", ["shop", "clinic", "walk"])]
 )
 @pytest.mark.nightly
-@pytest.mark.usefixtures("same_python")
 def test_script_of_a_stored_run_gives_its_numbers(unpack, release, names):
     old = unpack(f"{release}-sqlite")
     for name in names:
@@ -195,7 +192,6 @@ def test_script_of_a_stored_run_gives_its_numbers(unpack, release, names):
 
 
 @pytest.mark.nightly
-@pytest.mark.usefixtures("same_python")
 def test_runs_with_twin_streams_have_the_note_and_are_not_reused(unpack):
     old = unpack("9c10224-sqlite")
     before = stored(old, "clinic")

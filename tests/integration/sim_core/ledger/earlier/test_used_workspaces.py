@@ -188,7 +188,6 @@ def test_users_model_of_another_python_is_refused_until_it_is_run_again(used):
 
 
 @pytest.mark.nightly
-@pytest.mark.usefixtures("same_python")
 @pytest.mark.parametrize("release", ["cb6c1a75", CONTINUED])
 def test_extension_gives_the_numbers_of_a_longer_experiment(used, release):
     (longer,) = used.expected["ended"]["stock-6"]
@@ -234,7 +233,6 @@ def test_finished_calibration_and_search_are_not_simulated_again(used):
 
 
 @pytest.mark.nightly
-@pytest.mark.usefixtures("same_python")
 @of_each_release_on_both
 def test_interrupted_experiments_go_on_from_their_checkpoints_or_start_over(used, release):
     resumed = used.expected["resumed"]
@@ -251,12 +249,11 @@ def test_interrupted_experiments_go_on_from_their_checkpoints_or_start_over(used
         summary = json.loads((used.folder / "experiments/stock-halted/summary.json").read_text())
         assert 8 in [run["resumed_from_step"] for run in summary["runs"]]
 
-    if release == NEWEST:
-        used.call("resume", "town-halted")
-        assert differences(read("town-halted"), results(resumed["town-halted"])) == {}
-    elif "town-halted" in resumed:
-        done = call("resume", "town-halted", columns=400)
-        assert (done.code, "mesa 3.3" in done.err, "quorumlab run" in done.err) == (2, True, True)
+    if "town-halted" in resumed:  # up to 0.8.0, it ran with Mesa 3.3
+        said = used.call("resume", "town-halted")
+        assert ("starts over" in said) != goes_on
+        compared = results if release == NEWEST else numbers
+        assert differences(read("town-halted"), compared(resumed["town-halted"])) == {}
 
 
 @pytest.mark.nightly
