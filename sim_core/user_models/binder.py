@@ -24,6 +24,7 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.model_interface.warm_ups import APPLY, APPLY_KEY
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
+from quorumlab.sim_core.runs.points.options import OPTION
 from quorumlab.sim_core.settings.experiment import validated
 from quorumlab.sim_core.text.yaml_scalars import Expected
 from quorumlab.sim_core.user_models.binding.detect import (
@@ -32,6 +33,7 @@ from quorumlab.sim_core.user_models.binding.detect import (
     with_binding,
     with_dictionaries,
 )
+from quorumlab.sim_core.user_models.binding.hydra_app import check_composition
 from quorumlab.sim_core.user_models.binding.states import with_states
 from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
 from quorumlab.sim_core.user_models.binding.trials.first_steps import is_last_word
@@ -172,10 +174,19 @@ class ExternalBinder(Binder):
         Raises:
             ConfigurationError: the model cannot be loaded.
         """
-        given = _settings_in(with_relative_reporters(values))
-        version = self._version_of(given)
-        given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
+        given = self._frozen(values)
         return default_parameters(given, loaded_model_of(given)) | given.parameters
+
+    def is_hydra_app(self, values: dict[str, Any]) -> bool:
+        """Return whether the program is a function with `@hydra.main`. Its file is imported."""
+        if not parts_of(values.get("program") or ""):
+            return False
+        return bool(described(loaded_model_of(self._frozen(values)))["form"] == "hydra")
+
+    def _frozen(self, values: dict[str, Any]) -> ExternalSettings:
+        given = _settings_in(with_relative_reporters(values))
+        version = self._version_of(given, values.get("experiment", {}).get("name"))
+        return given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
 
     def _with_tied_steps(self, values: dict[str, Any]) -> dict[str, Any]:
         """Return values in which steps that refer to a parameter have that parameter's default."""
@@ -196,6 +207,11 @@ class ExternalBinder(Binder):
         if section not in ("parameters", SECTION) or key == APPLY_KEY:
             return False
         if kind == "agentpy" and key == "parameters.steps":  # it is the horizon
+            return False
+        # An option may bring other groups and seeds, and Hydra may accept another value.
+        groups = values["binding"].get("groups")
+        name = path.removesuffix(f".{OPTION}")
+        if kind == "hydra" and (groups is None or name in groups or f"+{name}" in groups):
             return False
         if type(value) in (int, float, bool):
             return True
@@ -277,6 +293,7 @@ class ExternalBinder(Binder):
             if set(names) & set(signature.get("of_step", ())):
                 text += f"\n{loaded.description['step_advice']}"
             raise ConfigurationError(text)
+        check_composition(settings, loaded, self._trials)
         expect_usable_parameters(settings, loaded)
         edited_files(settings, Replicate(0, 0), loaded)
         expect_stepped(settings, loaded)
