@@ -22,6 +22,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6 # the site needs none of the data sets of ./.github/actions/prepare
+        with:
           python-version-file: .python-version
       - run: make docs
       - uses: actions/upload-pages-artifact@v4
