@@ -26,7 +26,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
-from quorumlab.sim_core.text.yaml_scalars import Expected, Scalar, misreading
+from quorumlab.sim_core.text.scalars import Expected, Scalar, misreading
 
 SWEEPER = "hydra.sweeper.params."
 FACTOR = re.compile(rf"(?:\w+\.factors\.|{re.escape(SWEEPER)}\+*)(.+)")

@@ -20,7 +20,7 @@ from typing import Any
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.text.yaml_scalars import Expected
+from quorumlab.sim_core.text.scalars import Expected
 
 
 class Binder:

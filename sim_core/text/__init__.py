@@ -5,7 +5,7 @@ stored as it is, and made safe only at each destination. For example, `P(wait>5)
 ledger, and becomes `P_wait_5_` in MLflow, which allows fewer characters.
 
 - For reading: `decoding` turns a file into text, `yaml_limits` bounds users' YAML, `yaml_scalars`
-  finds its misread values, and `delimited` has the rules of saved tables.
+  and `scalars` find its misread values, and `delimited` has the rules of saved tables.
   `matplotlib_start` refuses a `matplotlibrc` that is not UTF-8.
 - For writing: `escaping` has a function for each destination. `latex` does the same for papers,
   `math_titles` for titles with formulas, and `infinity` for infinite settings in JSON.

@@ -6,7 +6,7 @@ longer shows that, so this module looks at the text. There are two classes:
 - Nobody means these, so `plain_scalars` refuses them anywhere: a number with a colon or a leading
   zero, a key such as `no`, and `colour: #f00`, whose value is a comment.
 - These are right for one type and wrong for another: `off` for a switch or a string, and `1.10` for a
-  number or a version. `misreading` judges them once the type of their setting is known.
+  number or a version. `scalars.py` judges them once the type of their setting is known.
 """
 
 from __future__ import annotations
@@ -14,45 +14,13 @@ from __future__ import annotations
 import io
 import re
 from collections.abc import Iterable, Iterator
-from typing import Any, NamedTuple
+from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
+from quorumlab.sim_core.text.scalars import NUMBER, Scalar, as_quoted_word
+
 STANDARD = "tag:yaml.org,2002:"
-WORDS = {"yes": "true", "on": "true", "no": "false", "off": "false"}
-SWITCH = re.compile(r"true|false|yes|no|on|off", re.IGNORECASE)
-NUMBER = re.compile(r"[-+]?(\d[\d_]*\.?[\d_]*|\.\d[\d_]*)([eE][-+]?\d+)?")
-AS_PRINTED = re.compile(r"-?(0|[1-9]\d*)(\.0|\.\d*[1-9])?|.*[eE][-+]\d+|true|false|True|False")
-"""The values that lose nothing if they are read and printed again, or that no name resembles."""
-
-
-class Scalar(NamedTuple):
-    """A number or a boolean as a user has written it."""
-
-    key: str
-    """The dotted key, with the indices of lists."""
-    text: str
-    source: str = ""
-    """Where it stands, such as `line 4`."""
-
-    @property
-    def is_word(self) -> bool:
-        """Whether it is `on`, `off`, `yes` or `no`."""
-        return self.text.lower() in WORDS
-
-    @property
-    def loses_spelling(self) -> bool:
-        """Whether its value would be printed otherwise, as with `off`, `1.10`, `2024_01` and `0x1F`."""
-        return not AS_PRINTED.fullmatch(self.text)
-
-
-class Expected(NamedTuple):
-    """What is known about the type of a setting."""
-
-    example: Any = None
-    """Its default or present value, or None."""
-    annotation: str | None = None
-    """The name of its only type, if one is declared."""
 
 
 def plain_scalars(stream: io.StringIO) -> list[Scalar]:
@@ -111,15 +79,6 @@ def _expect_no_comment_as_value(node: Any, key: str, text: str) -> None:
         )
 
 
-def as_quoted_word(scalar: Scalar) -> str:
-    """Say how YAML reads a word, and how to write either meaning."""
-    meaning = WORDS[scalar.text.lower()]
-    return (
-        f'{scalar.text} is read as {meaning}. For the string, write "{scalar.text}" in quotes. '
-        f"For the boolean, write {meaning}"
-    )
-
-
 def expect_no_listed_words(scalars: Iterable[Scalar]) -> None:
     """Refuse a word in a list such as `[on, off]`, in a file whose lists have no types.
 
@@ -129,30 +88,3 @@ def expect_no_listed_words(scalars: Iterable[Scalar]) -> None:
     for scalar in scalars:
         if scalar.is_word and scalar.key.rpartition(".")[2].isdecimal():
             raise ValueError(f"{scalar.source}: {as_quoted_word(scalar)}")
-
-
-def misreading(scalar: Scalar, expected: Expected) -> str | None:
-    """Return why a scalar may not mean what its setting gets, with advice. Return None if it does.
-
-    A word needs a switch. A number is wrong for a string, unless that is a keyword such as `auto`, which
-    may stand beside numbers.
-
-    >>> [bool(misreading(Scalar("a", "off"), Expected(each))) for each in (True, "on", None)]
-    [False, True, True]
-    >>> [bool(misreading(Scalar("a", each), Expected("auto"))) for each in ("1.1", "1.10")]
-    [False, True]
-    """
-    example = expected.example
-    kind = expected.annotation or type(example).__name__
-    if scalar.is_word:
-        return None if kind == "bool" else as_quoted_word(scalar)
-    if kind != "str":
-        return None
-    is_switch = SWITCH.fullmatch(scalar.text)
-    is_alike = isinstance(example, str) and (SWITCH if is_switch else NUMBER).fullmatch(example)
-    if not (expected.annotation or is_alike or scalar.loses_spelling):
-        return None
-    return (
-        f"{scalar.text} is read as a {'boolean' if is_switch else 'number'}, but this setting takes a "
-        f'string. Put it in quotes: "{scalar.text}" in a file, or "KEY=\'{scalar.text}\'" in an override'
-    )

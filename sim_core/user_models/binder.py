@@ -26,7 +26,7 @@ from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.points.options import OPTION
 from quorumlab.sim_core.settings.experiment import validated
-from quorumlab.sim_core.text.yaml_scalars import Expected
+from quorumlab.sim_core.text.scalars import Expected
 from quorumlab.sim_core.user_models.binding.detect import (
     default_parameters,
     detected,

@@ -41,8 +41,9 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.points.formulas import NEEDS_QUOTES, START
 from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
+from quorumlab.sim_core.text.scalars import Scalar, as_quoted_word
 from quorumlab.sim_core.text.yaml_limits import open_yaml
-from quorumlab.sim_core.text.yaml_scalars import Scalar, as_quoted_word, plain_scalars
+from quorumlab.sim_core.text.yaml_scalars import plain_scalars
 
 BASE = "quorumlab"
 """An alias of the package's `config.yaml`, so that a user's `config.yaml` can extend it."""

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from quorumlab.flows.config.parse.override import Kind, Override
 from quorumlab.flows.config.parse.spelling import QUOTED
-from quorumlab.sim_core.text.yaml_scalars import NUMBER, Scalar
+from quorumlab.sim_core.text.scalars import NUMBER, Scalar
 
 TOKEN = re.compile(
     rf"{QUOTED}|\$\{{[^}}]*\}}|\w+\([^)]*\)|(?P<name>[\w.-]+)\s*:|[{{}}]|[^][{{}},\s][^][{{}},]*"

@@ -7,7 +7,7 @@ from typing import Any
 
 from quorumlab.sim_core.model_process.nested import REPLACE
 from quorumlab.sim_core.model_process.protocol import Values
-from quorumlab.sim_core.text.yaml_scalars import NUMBER, SWITCH, Expected
+from quorumlab.sim_core.text.scalars import NUMBER, SWITCH, Expected
 
 
 def expected_in(signature: Values, path: Sequence[str]) -> Expected:
