@@ -148,7 +148,8 @@ def few_draws(fit: Fit) -> Iterator[Doubt]:
     """Yield a doubt if the runs were too few for the data."""
     posterior = fit.posterior
     more = f"To continue, set calibrate.runs={max(ENOUGH_RUNS, 2 * fit.settings.runs)}"
-    if posterior.effective_draws < 0.9 * FEWEST_DRAWS:
+    # The smallest calibration aims at 89.5 draws, which is half of its 179 sampled runs.
+    if round(posterior.effective_draws) < 0.9 * FEWEST_DRAWS:
         text = f"the posterior rests on few effective draws ({posterior.effective_draws:.0f})"
         yield Doubt(FEW_DRAWS, text, advice=more)
     elif posterior.power < 1:

@@ -89,14 +89,13 @@ def _without_intervals(found: Calibration) -> Calibration:
     has_centre = all(each.code != FEW_DRAWS for each in found.warnings)
     estimates = []
     for each in found.estimates:
-        spread = {"shares": {}, "sd": None, "low": None, "high": None}
-        centre = {} if has_centre and not each.shares else {"mean": None, "median": None}
-        estimates.append(replace(each, **spread, **centre))
-    bands = dict.fromkeys(("p2_5", "p25", "p75", "p97_5"))
+        kept = each if has_centre and not each.shares else replace(each, mean=None, median=None)
+        estimates.append(replace(kept, shares={}, sd=None, low=None, high=None))
+    medians = (replace(e, p2_5=None, p25=None, p75=None, p97_5=None) for e in found.predictions)
     return replace(
         found,
         estimates=tuple(estimates),
-        predictions=tuple(replace(each, **bands) for each in found.predictions if has_centre),
+        predictions=tuple(medians) if has_centre else (),
         draws={},
     )
 

@@ -169,7 +169,7 @@ def test_reproduce_draws_the_figures_again(tmp_path):
 
 def test_command_writes_the_format_of_the_suffix_and_replaces_no_file_unasked():
     starts = {"png": b"\x89PNG", "svg": b"<svg", "pdf": b"%PDF", "html": b"<!doctype"}
-    starts["csv"] = b"beta,outcome,value,low,high,runs\n1,max(ill),45.0,,,"
+    starts["csv"] = "\ufeffbeta,outcome,value,low,high,runs\n1,max(ill),45.0,,,".encode()
     for suffix, start in starts.items():
         done = call("plot", "town", "--x", "beta", "--y", "max(ill)", "-o", f"a.{suffix}")
         assert Path(f"a.{suffix}").read_bytes().startswith(start), done

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.methods.calibration import findings
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.user_models.process.request import seed_of
 from tests.integration.sim_core.ledger.earlier.reading import Reading, read
@@ -73,6 +74,12 @@ def release():
 def used(unpack, monkeypatch, release, database):
     monkeypatch.setenv("QUORUMLAB_CHECKPOINT_KEY_FILE", str(Path(KEY_FILE).absolute()))
     return unpack(f"{release}-used-{database}")
+
+
+@pytest.fixture(autouse=True)
+def _with_withheld_intervals(monkeypatch):
+    """The stored calibration has 80 effective draws. Its numbers show that it is read as it was fitted."""
+    monkeypatch.setattr(findings, "UNRELIABLE", ())
 
 
 def within_rounding(value: object) -> object:
@@ -230,6 +237,18 @@ def test_finished_calibration_and_search_are_not_simulated_again(used):
         last = used.expected["last"][name]
         assert f"({last['runs']['state'].count('finished')} reused)" in used.call("resume", name)
         assert differences(read(name), last) == {}, name
+
+
+@pytest.mark.parametrize(("release", "database"), [("c42d908e", "sqlite")])
+def test_stored_calibration_with_few_draws_loses_its_posterior(used, monkeypatch):
+    used.call("resume", "fit")
+    file = quorumlab.load("fit").folder / "posterior.csv"
+    assert file.exists()
+    monkeypatch.setattr(findings, "UNRELIABLE", (findings.FEW_DRAWS,))
+    refused = call("run", "simulation.nodes=5", f"uncertainty.table={file}", columns=400)
+    assert "withholds its posterior" in refused.err
+    assert "withheld" in used.call("resume", "fit")
+    assert not file.exists()
 
 
 @pytest.mark.nightly
