@@ -20,6 +20,7 @@ from quorumlab.tasks.prefect.artifacts import as_data_url
 from quorumlab.tasks.prefect.flow_run_states import ended_nights, name_flow_run
 
 KEY = "regression"
+ACCEPTED = "Accepted as the new reference"
 
 
 def show_night(ledger: Ledger, night: Night) -> None:
@@ -51,8 +52,7 @@ def show_acceptance(ledger: Ledger, night: Night) -> None:
             revise_for_programs(client, run.id, KEY, text, f"{night.name}: {night.status}")
             revise_verdict(client, run.id, text, f"{night.name}: {night.outcome}")
             if run.state_type == StateType.FAILED:
-                accepted = Completed(message="Accepted as the new reference")
-                client.set_flow_run_state(run.id, accepted, force=True)
+                client.set_flow_run_state(run.id, Completed(message=ACCEPTED), force=True)
 
 
 def _page(ledger: Ledger, night: Night) -> str:
