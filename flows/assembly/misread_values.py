@@ -69,7 +69,7 @@ def expect_values_as_written(
 
 def _examples(config: ExperimentConfig, points: Sequence[Point]) -> list[ExperimentConfig]:
     """Return a configuration for each model and each form of intervention among the points."""
-    forms: dict[str, Mapping[str, Any]] = {}
+    forms: dict[str, dict[str, Any]] = {}
     for settings in (point.settings for point in points):
         change = settings.get(INTERVENTION) or {}
         names = [key for key, _ in leaves(change)]
