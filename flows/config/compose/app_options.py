@@ -60,7 +60,7 @@ def with_options(composition: Composition, overrides: Sequence[Override]) -> Com
     ]
     if not groups and not any("." in str(name) for name in tree):
         return None
-    values = composition.values | {"parameters": {}}
+    values: Values = composition.values | {"parameters": {}}
     for name, value in written.items():
         if name in merged or is_within(name, groups):
             set_key(values, f"parameters.{name}" + f".{OPTION}" * (name in groups), value)

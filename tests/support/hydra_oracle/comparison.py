@@ -35,7 +35,8 @@ def write(files: dict[str, str], folder: Path) -> None:
 
 def by_hydra(sweep: Sweep, folder: Path) -> dict[str, int]:
     write(sweep.files, folder)
-    words = [f"{word.sign}{word.key}={','.join(word.values)}" for word in sweep.words]
+    # Hydra first composes without the sweeps, and a key inside a swept group may not exist then.
+    words = [f"{word.sign}{word.key}=choice({','.join(word.values)})" for word in sweep.words]
     words += [f"seed={','.join(map(str, SEEDS))}"]
     flags = ["-m", f"--config-name={sweep.config_name or 'main'}"]
     command = [sys.executable, "-c", START, *flags, *words]
