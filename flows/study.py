@@ -31,7 +31,6 @@ from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.history.night_in_mlflow import publish_night
-from quorumlab.tasks.history.night_in_prefect import show_acceptance, show_night
 from quorumlab.tasks.history.night_verdict import SPEED_FOLDER, Night, Status
 from quorumlab.tasks.history.nights import (
     accept_night,
@@ -43,6 +42,7 @@ from quorumlab.tasks.history.nights import (
 )
 from quorumlab.tasks.monitoring.issues import Alerts, Issue
 from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done
+from quorumlab.tasks.prefect.night_in_prefect import show_acceptance, show_night
 from quorumlab.tasks.stages.plan import plan_experiment
 
 

@@ -150,7 +150,7 @@ def choose_run(name: str, *, default: str | None = None) -> Any:
     caption = begun["point"] + ", replicate " + begun["replicate"].astype(str)
     caption += " (" + begun.index.str[:RUN_DIGITS] + ", " + begun["state"] + ")"
     keys = list(begun.index)
-    wanted = next(iter(recall(RUN)), default if default in keys else keys[0])
+    wanted = str(next(iter(recall(RUN)), default if default in keys else keys[0]))
     chosen = next((key for key in keys if key.startswith(wanted)), None)
     st.session_state[RUN] = chosen
     st.selectbox(

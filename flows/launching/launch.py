@@ -47,18 +47,18 @@ from quorumlab.flows.launching.head_start import (
     note_finished,
     start_services,
 )
-from quorumlab.flows.launching.work_left import has_all_results, may_simulate
-from quorumlab.flows.services.mlflow_pages import store_passed_over
-from quorumlab.flows.services.prefect.server import begin_server, has_lasting_server, use_server
-from quorumlab.flows.slurm.job_choice import is_for_slurm
-from quorumlab.flows.stored.failed_extension import ExtensionFailed
-from quorumlab.flows.stored.runs_check import (
+from quorumlab.flows.launching.runs_check import (
     Say,
     expect_same_variables,
     is_frozen,
     renewals,
     with_renewals,
 )
+from quorumlab.flows.launching.work_left import has_all_results, may_simulate
+from quorumlab.flows.services.mlflow_pages import store_passed_over
+from quorumlab.flows.services.prefect.server import begin_server, has_lasting_server, use_server
+from quorumlab.flows.slurm.job_choice import is_for_slurm
+from quorumlab.flows.stored.failed_extension import ExtensionFailed
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
@@ -125,7 +125,7 @@ def prepare(
         naming: Chooses the name of the planned experiment.
         may_ask: Whether the user may be prompted when a different experiment already has this name.
             The prompt offers to keep the old experiment under a dated name.
-        say: Tells the user that a stored run is repeated (`flows/stored/runs_check.py`). Without it, none is.
+        say: Tells the user that a stored run is repeated (`flows/launching/runs_check.py`). Without it, none is.
 
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.

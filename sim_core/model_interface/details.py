@@ -33,7 +33,7 @@ class Details(TypedDict, total=False):
     inputs: dict[str, str]  # hashes of the files that it used beyond the version
     variables: dict[str, str]  # hashes of what it read; see `user_models.read_variables`
     incidental: dict[str, str]  # see there too
-    reaches_out: bool  # it has used a server or another program; see `flows.stored.runs_check`
+    reaches_out: bool  # it has used a server or another program; see `flows.launching.runs_check`
     uses_server: bool  # it has connected to a server, so only its own experiment reuses it
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`

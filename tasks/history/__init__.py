@@ -20,6 +20,6 @@ with 10 replicates, it adds 5. With a different seed, the command is rejected. W
 and `experiment.keep_old=true`, the experiment starts over.
 
 `nights` and `night_verdict` compare the dated experiments of a scheduled study, as a regression
-test. `before_and_now` draws the changes, and `night_pages`, `night_in_mlflow` and
-`night_in_prefect` show the verdict. In these modules, a *night* means one scheduled experiment.
+test. `before_and_now` draws the changes, and `night_pages` and `night_in_mlflow` show the verdict.
+In these modules, a *night* means one scheduled experiment.
 """

@@ -54,7 +54,7 @@ def _show_in_prefect(ledger: Ledger, night: Night) -> None:
 
     server.begin_server(ledger.workspace)
     server.use_server()
-    from quorumlab.tasks.history.night_in_prefect import show_acceptance
+    from quorumlab.tasks.prefect.night_in_prefect import show_acceptance
 
     quiet_prefect_console()
     with server.logged_in():

@@ -41,7 +41,7 @@ The choice is made for all runs together, and another command may add a run righ
 is tested once more when an experiment takes it (`can_reuse` and `can_share` in `provenance.py`), and so is
 each checkpoint (`resuming.has_same_inputs`). An environment variable that a run has read is an input
 like `prices.csv` (`read_variables.py`). No record shows a change at a URL or in the data of a server.
-`flows/stored/runs_check.py` gives such a model a new code hash, as `fresh=true` does.
+`flows/launching/runs_check.py` gives such a model a new code hash, as `fresh=true` does.
 
 `stored_trials` and `has_tried_reporters` look up what earlier experiments with the chosen code hash and
 the current stamp have stored.

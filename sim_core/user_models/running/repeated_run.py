@@ -1,7 +1,7 @@
 """Repeat a stored run with today's data, and give a model whose data have changed a new code hash.
 
 No record shows a change behind a URL, in a database, or in the libraries and variables of another
-program. `flows/stored/runs_check.py` decides which runs are repeated, and when the code hash is replaced.
+program. `flows/launching/runs_check.py` decides which runs are repeated, and when the code hash is replaced.
 """
 
 from __future__ import annotations
