@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.stored import runs_check
+from quorumlab.flows.launching import runs_check
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models.process import pool
 from tests.support.commands.inline import call
