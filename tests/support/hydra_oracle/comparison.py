@@ -14,7 +14,7 @@ from hydra.core.override_parser.overrides_parser import OverridesParser
 
 import quorumlab
 from tests.support.commands.inline import QUICK, call, own_environment
-from tests.support.hydra_oracle.applications import SEEDS, Sweep
+from tests.support.hydra_oracle.applications import SEEDS, Sweep, Word
 
 START = (
     "import argparse, runpy; argparse.ArgumentParser._check_help = lambda *_: None; "
@@ -33,10 +33,16 @@ def write(files: dict[str, str], folder: Path) -> None:
         (folder / name).write_text(text)
 
 
+def _for_hydra(word: Word) -> str:
+    """Hydra first composes without the sweeps, so what lies inside a swept group must be one too."""
+    values = ",".join(word.values)
+    is_inside = word.key.startswith(("algo.", "algo/", "method."))
+    return f"{word.sign}{word.key}={f'choice({values})' if is_inside else values}"
+
+
 def by_hydra(sweep: Sweep, folder: Path) -> dict[str, int]:
     write(sweep.files, folder)
-    # Hydra first composes without the sweeps, and a key inside a swept group may not exist then.
-    words = [f"{word.sign}{word.key}=choice({','.join(word.values)})" for word in sweep.words]
+    words = list(map(_for_hydra, sweep.words))
     words += [f"seed={','.join(map(str, SEEDS))}"]
     flags = ["-m", f"--config-name={sweep.config_name or 'main'}"]
     command = [sys.executable, "-c", START, *flags, *words]
