@@ -35,8 +35,10 @@ unset PYTHONDONTWRITEBYTECODE PYTHONPATH
 mkdir -p "$WINEPREFIX"
 # Debian's Wine has no preloader, so a randomly placed heap can take an address that Windows needs. That
 # process then fails to start. setarch switches the random placement off.
-exec unshare --net setarch --addr-no-randomize bash -c '
+# Wine's `stat` changes a file's access time, so every file would count as read. Hence noatime.
+exec unshare --net --mount setarch --addr-no-randomize bash -c '
     ip link set lo up
+    mount --bind -o noatime "$WINEPREFIX" "$WINEPREFIX" || exit
     /usr/lib/wine/wineserver --persistent
     trap "/usr/lib/wine/wineserver --kill; /usr/lib/wine/wineserver --wait" EXIT
     "$@"' run "$@"
