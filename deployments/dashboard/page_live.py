@@ -46,8 +46,8 @@ def show() -> None:
         experiment = choose_experiment(has_label=False)
         if experiment is None:
             return
-        ui.live(_link_to_prefect, experiment)  # an extension has a new flow run
         _link_to_mlflow(experiment)
+        ui.live(_link_to_prefect, experiment)  # an extension has a new flow run
     ui.live(_results, experiment)
     if st.toggle("Runs", key="shows_runs"):
         ui.live(_runs, experiment)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 import signal
 from collections.abc import Callable, Iterator
+from itertools import combinations
 
 import psutil
 import pytest
@@ -71,6 +72,33 @@ def test_network_plays_its_steps(dashboard: Dashboard) -> None:
     dashboard.slider("Seconds per step").press("Home")
     page.get_by_text("Play", exact=True).click()
     expect(page.get_by_text(f"Step {STEPS - 1}: ")).to_be_visible()
+
+
+def test_sidebar_takes_the_run_from_network_to_ledger(dashboard: Dashboard) -> None:
+    page = dashboard.page
+    dashboard.open("Network")
+    page.get_by_role("combobox", name="Run").click()
+    option = page.get_by_role("option").nth(2)
+    key = re.search(r"\((\w{12}),", option.inner_text())[1]
+    option.click()
+    expect(page).to_have_url(re.compile(f"run={key}$"))
+    query = page.url.partition("?")[2]
+    page.get_by_role("link", name="Ledger").click()
+    expect(page).to_have_url(f"{dashboard.address}/ledger?{query}")
+
+
+def test_labels_of_network_do_not_overlap_and_can_be_read_in_the_dark(dashboard: Dashboard) -> None:
+    dashboard.open("Network", dark=True)
+    dashboard.grow()
+    labels = dashboard.page.locator(".mark-text.role-mark text")
+    expect(labels.filter(has_text="proposer")).to_be_visible()
+    boxes = labels.evaluate_all("all => all.map(each => each.getBoundingClientRect().toJSON())")
+    for a, b in combinations(boxes, 2):
+        assert min(a["right"], b["right"]) <= max(a["left"], b["left"]) or min(
+            a["bottom"], b["bottom"]
+        ) <= max(a["top"], b["top"])
+    colour = labels.first.evaluate("attack => getComputedStyle(attack).fill")
+    assert min(map(int, re.findall(r"\d+", colour))) > 200
 
 
 def test_live_page_follows_an_experiment(
