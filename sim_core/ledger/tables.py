@@ -39,6 +39,10 @@ class LedgerModel(SQLModel, registry=registry()):
     """Keeps the ledger's tables apart from the SQLModel tables of a user's program."""
 
 
+FIRST_CREATED = "first_created_at"
+"""Key in the environment of an experiment that has replaced one without results."""
+
+
 class Experiment(LedgerModel, table=True):
     """An experiment with its configuration and points."""
 
@@ -68,6 +72,11 @@ class Experiment(LedgerModel, table=True):
     def permanent_id(self) -> str:
         """The ID by which links name the experiment. Unlike its name, it never passes to another one."""
         return content_hash(float(self.created_at))[:12]
+
+    @property
+    def first_created_at(self) -> float:
+        """The creation time of the first experiment that this one has replaced, or else its own."""
+        return float(self.environment.get(FIRST_CREATED, self.created_at))
 
     @property
     def first_point(self) -> dict[str, Any]:

@@ -16,7 +16,7 @@ from itertools import count
 from typing import Any
 
 from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
-from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.tables import FIRST_CREATED, Experiment
 from quorumlab.sim_core.ledger.upkeep.extensions import earlier_experiment, go_back, keep_earlier
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
@@ -81,7 +81,7 @@ def register(session: Session, plan: Plan) -> Plan:
     reuse_notes = project.notes_before_registering(
         ledger, plan.name, config.model_dump(mode="json")
     )
-    write_plan(session, plan, existing)
+    write_plan(session, plan, existing, replaced=use.existing if use.way == Way.REPLACE else None)
     for note in (*reuse_notes, *project.notes_after_registering(ledger, plan.name)):
         session.note(note)
     if table_note:
@@ -121,6 +121,7 @@ def write_plan(
     plan: Plan,
     existing: Experiment | None,
     memory: Mapping[str, Any] | None = None,
+    replaced: Experiment | None = None,
 ) -> None:
     """Write an experiment and its runs to the ledger.
 
@@ -129,6 +130,8 @@ def write_plan(
         plan: The runs to register.
         existing: The stored experiment that the plan continues or extends, if any.
         memory: The state that the study's method keeps between rounds (`Round.memory`).
+        replaced: The experiment without results that the plan replaces. Its failed runs in MLflow
+            pass to the new experiment.
     """
     now = time.time()
     config = session.config
@@ -147,6 +150,11 @@ def write_plan(
     # A method's memory is stored as further fields of the first point, see `memory_of`.
     points[0] |= {**(memory_of(existing) if existing else {}), **(memory or {})}
     has_grown = existing is not None and existing.key != plan.key
+    environment = describe_environment() | {"model_version": load_model(config.model).version()}
+    if replaced is not None:
+        environment[FIRST_CREATED] = replaced.first_created_at
+    elif existing is not None and FIRST_CREATED in existing.environment:
+        environment[FIRST_CREATED] = existing.first_created_at
     experiment = Experiment(
         name=plan.name,
         key=plan.key,
@@ -154,7 +162,7 @@ def write_plan(
         state=State.RUNNING,
         config={**config.model_dump(mode="json"), **session.as_submitted},
         points=points,
-        environment=describe_environment() | {"model_version": load_model(config.model).version()},
+        environment=environment,
         metrics=as_json(metrics_of(load_model(config.model), config)),
         created_at=existing.created_at if existing else now,
         updated_at=now,

@@ -116,7 +116,7 @@ class Owner:
         if self.ledger.engine.dialect.name == "sqlite":
             return provide_identity(self.workspace)
         # All folders that share a ledger in PostgreSQL work on the same experiments.
-        return Identity(id=content_hash(self.experiment.created_at)[:12])
+        return Identity(id=content_hash(self.experiment.first_created_at)[:12])
 
     @cached_property
     def _recorded_ids(self) -> set[str]:
