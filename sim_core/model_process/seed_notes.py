@@ -3,7 +3,7 @@
 The notes have the first few seeds of each *site*, which is the place of the call and those that led to it
 (`seed_places.py`):
 
-    {"shop.py:run.seed": [42], "tools.py:make.return < shop.py:run.rng": [996108455]}
+    {"shop.py:run.random.seed": [42], "tools.py:make.return < shop.py:run.rng": [996108455]}
 
 `random.seed(42)` at the top of a module is noted only if the import draws from that generator afterwards.
 Otherwise it has no effect, since the global generators are seeded again after the import (`calling/seeds.py`).

@@ -4,7 +4,7 @@ Comments and layout are no part of a run's key, so they must not decide which se
 A *place* has the file, the enclosing classes and functions, and what the statement assigns or calls:
 
     def simulate():
-        random.seed(1)              model.py:simulate.seed
+        random.seed(1)              model.py:simulate.random.seed
         land = Random(2)            model.py:simulate.land
         rng = Random(3)             model.py:simulate.rng@1of2
         rng = Random(4)             model.py:simulate.rng@2of2
@@ -63,7 +63,7 @@ def named_statements(source: str) -> list[tuple[Any, str]]:
     r"""Return the statements of a file that call anything, with their names. Outer ones come first.
 
     >>> [name for _, name in named_statements("def f():\n  a = g()\n  a = g()\n  b.seed(1)")]
-    ['f.a@1of2', 'f.a@2of2', 'f.seed']
+    ['f.a@1of2', 'f.a@2of2', 'f.b.seed']
     """
     try:
         found = list(calling_statements(ast.parse(source), ""))
@@ -103,6 +103,9 @@ def word_for_statement(node: Any) -> str:
         part = node.target
     elif isinstance(node, ast.Expr):
         part = node.value
+        callee = ast.unparse(part.func) if isinstance(part, ast.Call) else ""
+        if re.fullmatch(r"[\w.]+", callee):  # `random.seed` often stands beside `np.random.seed`
+            return callee
     while isinstance(part, (ast.Call, ast.Subscript, ast.Tuple)):
         part = next(ast.iter_child_nodes(part))
     words = (getattr(part, field, None) for field in ("id", "attr", "name"))

@@ -75,7 +75,13 @@ def misreading(scalar: Scalar, expected: Expected) -> str | None:
     is_alike = isinstance(example, str) and (SWITCH if is_switch else NUMBER).fullmatch(example)
     if not (expected.annotation or is_alike or scalar.loses_spelling):
         return None
+    quoting = f'"{scalar.text}" in a file, or "KEY=\'{scalar.text}\'" in an override'
+    if not (expected.annotation or is_alike or is_switch):
+        return (
+            f"{scalar.text} is read as a number, but the default is a string. For the number, write it "
+            f"plainly, as 0.1 for 0.10. For the string, put it in quotes: {quoting}"
+        )
     return (
         f"{scalar.text} is read as a {'boolean' if is_switch else 'number'}, but this setting takes a "
-        f'string. Put it in quotes: "{scalar.text}" in a file, or "KEY=\'{scalar.text}\'" in an override'
+        f"string. Put it in quotes: {quoting}"
     )

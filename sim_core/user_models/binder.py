@@ -33,7 +33,7 @@ from quorumlab.sim_core.user_models.binding.detect import (
     with_binding,
     with_dictionaries,
 )
-from quorumlab.sim_core.user_models.binding.hydra_app import check_composition
+from quorumlab.sim_core.user_models.binding.hydra_app import check_composition, defaults_of_app
 from quorumlab.sim_core.user_models.binding.states import with_states
 from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
 from quorumlab.sim_core.user_models.binding.trials.first_steps import is_last_word
@@ -266,6 +266,8 @@ class ExternalBinder(Binder):
         if section == "parameters":
             if path[0] in settings.classes:  # its signature does not apply
                 return Expected()
+            if binding_of(settings).kind == "hydra":
+                return expected_in(defaults_of_app(settings, loaded, self._trials), path)
             return expected_in(loaded.signature(settings), path)
         if path[0] not in settings.intervention:
             return None

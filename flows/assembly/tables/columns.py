@@ -155,6 +155,12 @@ def values_of(cells: Cells, name: str, key: str, default: Any, source: str) -> l
 
     column: pd.Series[str] = cells.frame[name]
     is_number = isinstance(default, int | float) or (default is None and name in cells.numeric)
+    padded = column[column.str.fullmatch(r"0\d+")]
+    if is_number and default is None and len(padded):
+        raise ConfigurationError(
+            f"{source}: column {shown(name)} has {padded.iloc[0]}, which would lose its leading zero. "
+            f"For strings, give the key one, as in \"{key}='{padded.iloc[0]}'\". For numbers, remove the zeros"
+        )
     try:
         if isinstance(default, list):
             return [json.loads(cell) if cell else KEEP for cell in column]

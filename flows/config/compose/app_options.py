@@ -12,6 +12,7 @@ stands beside the keys: `{"rule": {"_option_": "times", "size": 2}}`. A file wri
 from __future__ import annotations
 
 import itertools
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
@@ -47,9 +48,11 @@ def with_options(composition: Composition, overrides: Sequence[Override]) -> Com
     tree = composition.values.get("parameters")
     if not isinstance(tree, dict):
         return None
-    # A name with dots comes from a file, so an override's nested key replaces it.
-    merged = dict(dotted(dict(sorted(tree.items(), key=lambda item: "." not in str(item[0])))))
-    written = _written(composition, overrides) | merged
+    merged = dict(dotted(tree))
+    # The tree has a key twice if it was written both with dots and nested, and then lacks their order.
+    counts = Counter(name for name, _ in dotted(tree))
+    written = _written(composition, overrides)
+    written |= {name: merged[name] for name in merged if counts[name] == 1 or name not in written}
     groups = [
         name
         for name, value in written.items()

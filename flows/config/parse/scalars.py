@@ -30,7 +30,7 @@ def typed_scalars(override: Override) -> Iterator[Scalar]:
     names: list[str] = []
     previous = ""
     is_in_string = False
-    for token in TOKEN.finditer(override.text):
+    for token in TOKEN.finditer(re.sub(r"\Achoice\((.*)\)\Z", r"\1", override.text)):
         text = token[0].strip()
         is_key = bool(token["name"] and names) and previous != ":"
         if text == "{":

@@ -120,6 +120,8 @@ def expect_key(values: dict[str, Any], key: str, place: str) -> None:
     above, _, last = key.rpartition(".")
     section = value_at(values, above) if above else values
     value = part_at(values, key)
+    if isinstance(value, dict) and (values.get("binding") or {}).get("kind") == "hydra":
+        raise ConfigurationError(f"also give this group an option: {key}=OPTION", key=place)
     if value is ABSENT or isinstance(value, dict):
         near = similar_names(last, section if isinstance(section, dict) else (), most=3)
         hint = did_you_mean([f"{above}.{name}".lstrip(".") for name in near], "; ") or "."

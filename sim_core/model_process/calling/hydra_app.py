@@ -61,6 +61,7 @@ def compose_app(main: Any, config_name: str | None, parameters: Values) -> Value
     Returns:
         `groups`: the parameters that choose options, each with the `+` that Hydra needs.
         `signature`: the keys of the configuration, from which the seeds are guessed.
+        `scalars`: its strings, numbers and booleans, which show the types of the keys.
         `sweep`: the application's own `hydra.sweeper.params`.
 
     Raises:
@@ -79,7 +80,19 @@ def compose_app(main: Any, config_name: str | None, parameters: Values) -> Value
     settings = config.pop("hydra")
     _check_packages(options.keys() - given.keys(), settings["runtime"]["choices"])
     sweep = settings["sweeper"].get("params") or {}
-    return {"groups": list(options), "signature": _signature(config), "sweep": sweep}
+    found = {"groups": list(options), "signature": _signature(config), "sweep": sweep}
+    return found | {"scalars": _scalars(config)}
+
+
+def _scalars(value: Any) -> Any:
+    """Return a configuration with None for each value that shows no type or is no JSON."""
+    if isinstance(value, dict):
+        return {str(key): _scalars(part) for key, part in value.items()}
+    if isinstance(value, list):
+        return [_scalars(item) for item in value]
+    if isinstance(value, str):
+        return None if value == "???" or "${" in value else value
+    return type(value)() if isinstance(value, (bool, int, float)) else None
 
 
 def _groups_among(main: Any, config_name: str | None, values: Values) -> list[str]:

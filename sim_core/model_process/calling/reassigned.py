@@ -139,6 +139,8 @@ def _targets(node: ast.AST) -> Iterator[tuple[ast.expr, bool, int]]:
     """Yield what a statement assigns, whether that depends on the old value, and the line."""
     if isinstance(node, ast.AugAssign):
         yield node.target, True, node.lineno
+    if isinstance(node, ast.Call) and getattr(node.func, "attr", None) == "update":
+        yield from _updated_items(node)
     for whole, value in targets_of(node):
         read = {
             ast.unparse(each)
@@ -149,6 +151,18 @@ def _targets(node: ast.AST) -> Iterator[tuple[ast.expr, bool, int]]:
             text = ast.unparse(target)
             if not text.startswith("self."):  # as in `self.stock = settings.stock`
                 yield target, text in read, target.lineno
+
+
+def _updated_items(call: ast.Call) -> Iterator[tuple[ast.expr, bool, int]]:
+    """Yield the items that a call such as `WARD.update(beds=3)` names, as `_targets` does."""
+    items: list[Any] = [(ast.Constant(each.arg), each.value) for each in call.keywords if each.arg]
+    for each in call.args:
+        items += zip(each.keys, each.values) if isinstance(each, ast.Dict) else ()
+    owner = call.func.value  # type: ignore[attr-defined]
+    for key, value in items:
+        if key is not None and not ast.unparse(owner).startswith("self."):
+            target = ast.Subscript(owner, key, ast.Store())
+            yield target, ast.unparse(target) in ast.unparse(value), call.lineno
 
 
 def _last_name(target: ast.expr) -> str | None:

@@ -39,6 +39,8 @@ class ComposedApp:
     groups: tuple[str, ...] | None = None
     """As in the binding. None if there is a `refusal`."""
     signature: Values = field(default_factory=lambda: {"takes_any": True})
+    scalars: Values = field(default_factory=dict)
+    """The values of the configuration, as far as they show a type."""
     refusal: str | None = None
 
 
@@ -57,10 +59,10 @@ def _compose(settings: ExternalSettings, loaded: LoadedModel) -> ComposedApp:
     except ModelFailed as error:
         return ComposedApp(refusal=loaded.explained(error))
     if refusal := _lost_sweep(settings, found["sweep"]):
-        return ComposedApp(refusal=refusal)
+        return ComposedApp(scalars=found["scalars"], refusal=refusal)
     # Only the order of added groups changes a configuration, so only it may change a run's key.
     groups = sorted(found["groups"], key=lambda group: "~" if group[0] == "+" else group)
-    return ComposedApp(tuple(groups), found["signature"])
+    return ComposedApp(tuple(groups), found["signature"], found["scalars"])
 
 
 def _lost_sweep(settings: ExternalSettings, sweep: Values) -> str | None:
@@ -89,6 +91,14 @@ def with_options(settings: ExternalSettings, app: ComposedApp) -> ExternalSettin
         for name, value in dotted(settings.parameters)
     }
     return settings.model_copy(update={"parameters": with_values({}, values)})
+
+
+def defaults_of_app(settings: ExternalSettings, loaded: LoadedModel, trials: Trials) -> Values:
+    """Return a signature whose defaults are the application's own values, under the chosen options."""
+    groups = (settings.binding and settings.binding.groups) or ()
+    options = {k: v for k, v in dotted(settings.parameters) if {k, f"+{k}"} & {*groups}}
+    chosen = settings.model_copy(update={"parameters": options})
+    return {"parameters": composed_app(chosen, loaded, trials).scalars}
 
 
 def check_composition(settings: ExternalSettings, loaded: LoadedModel, trials: Trials) -> None:

@@ -20,7 +20,7 @@ FILES = {
         def main(cfg):
             y = 10 + cfg.rule.size if cfg.rule.kind == "add" else 10 * cfg.rule.size
             seeds = {"first": cfg.seed, "of_rule": cfg.rule.get("seed", -1)}
-            return {"y": y * cfg.factor, "letters": len(cfg.tag), **seeds}
+            return {"y": y * cfg.factor, "letters": len(cfg.tag), "port": cfg.source.port, **seeds}
 
         if __name__ == "__main__":
             main()
@@ -29,13 +29,15 @@ FILES = {
     "cfg/main.yaml": "{defaults: [_self_, rule: add, db@source: lite], seed: 0, factor: 1, tag: ''}",
     "cfg/open.yaml": "{defaults: [_self_, rule: '???'], seed: 0, factor: 1, tag: ''}",
     "cfg/swept.yaml": "{defaults: [main], hydra: {sweeper: {params: {factor: '1,2', seed: '4,5'}}}}",
-    "cfg/db/lite.yaml": "{}",
+    "cfg/db/lite.yaml": "{port: 0, debug: false}",
     "cfg/rule/add.yaml": "{kind: add, size: 1, seed: '${seed}'}",
     "cfg/rule/times.yaml": "{kind: times, size: 1, seed: '${seed}'}",
     "cfg/rule/noisy.yaml": "{kind: times, size: 1, seed: 7}",
     "cfg/twice/on.yaml": "# @package _global_\nfactor: 2",
     "cfg/thrice/on.yaml": "# @package _global_\nfactor: 3",
-    "conf/model/app.yaml": "{program: 'app.py:main', parameters: {rule: times}}",
+    "conf/model/app.yaml": "{program: 'app.py:main', parameters: {rule: times, source: {port: 1}}}",
+    "conf/study/port.yaml": "{model: app.py, parameters: {source.port: 2, source.debug: yes}}",
+    "z.csv": "parameters.tag\n00501\n10001\n",
     "conf/study/sizes.yaml": """
         model: app.py
         parameters: {rule: {size: 3}, tag: "${parameters.rule}-${parameters.rule.size}"}
@@ -74,6 +76,17 @@ def test_files_give_option_and_key_and_references_read_both():
     found = ran("+study=sizes", *ONCE)
     assert found.values("y") == [10 * 3, 10 + 3]
     assert found.values("letters") == [len("times-3"), len("add-3")]
+
+
+def test_dotted_key_of_a_study_replaces_the_nested_one_of_its_model():
+    assert ran("+study=port", *ONCE).values("port") == [2]
+
+
+def test_advice_about_leading_zeros_in_a_table_leads_to_strings():
+    words = ("--model", "app.py", "design=table", "design.path=z.csv", *ONCE)
+    done = attempt(*words)
+    assert (done.code, "parameters.tag='00501'" in done.err) == (2, True), done
+    assert ran(*words, "parameters.tag='00501'").values("letters") == [5, 5]
 
 
 def test_only_a_key_without_an_interpolation_gets_a_seed_of_its_own():
@@ -128,6 +141,7 @@ def test_advice_about_the_applications_own_sweep_leads_to_its_runs():
         ("parameters.rule=tmies", "Could not find 'rule/tmies'"),
         ("parameters.rule.sise=2", "use parameters.+rule.sise=2"),
         ("parameters.db=lite", "Write parameters.db@source=OPTION"),
+        ("-m parameters.tag=choice(1.9,1.10)", "1.10 is read as a number"),
         ("config_name=open", "You must specify 'rule'"),
         ("config_name=none", "Cannot find primary config 'none'"),
         (

@@ -41,8 +41,10 @@ def write_model(got, top="", inside=""):
         ("SIZES=[5]", "", "settings.SIZES = [3]", "m.py:4"),
         ("WARD.beds=20", "", "settings.WARD['beds'] = 3", "m.py:4"),
         ("Config.beds=20", "", "settings.Config.beds = 3", "m.py:4"),
+        ("WARD.beds=20", "", "settings.WARD.update(beds=3)", "m.py:4"),
+        ("WARD.beds=20", "", "settings.WARD.update({'beds': 3})", "m.py:4"),
     ],
-    ids=["import", "computed name", "hidden", "list", "item", "class"],
+    ids=["import", "computed name", "hidden", "list", "item", "class", "keyword", "dictionary"],
 )
 def test_run_fails_and_names_the_assignment(setting, top, inside, place):
     write_model("1", top, inside)
