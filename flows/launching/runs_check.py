@@ -12,8 +12,9 @@ A connection from Python is observed, but nothing shows whether a program has ma
 
 The check repeats one stored run of each point, since a change may affect a single point. It also follows
 a change of an `incidental` variable (`read_variables.py`). If a repeat differs, the plan gets another
-code hash, and so reuses nothing. But an experiment that lacks runs goes on if two repeats differ from each
-other too, as those of a program that seeds itself do. It could otherwise never be resumed.
+code hash, and so reuses nothing. But an experiment that lacks runs ignores the values that differ between
+repeats too, such as a measured time, and all values of a program that seeds itself. It could otherwise
+never be resumed.
 
 Repeats run one after the other in the driver. So where they would be a large part of the stored runs,
 the workers simulate all again. A resumed or adaptive study would lose its progress by that, and repeats
@@ -38,7 +39,7 @@ from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.runs.same_run import RunContent, compare_contents
+from quorumlab.sim_core.runs.same_run import Part, RunContent, compare_contents
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import listed
@@ -57,6 +58,8 @@ DRAWING = {
 }
 """The settings that say how results are shown."""
 MAX_REPEATS = 50
+CONFIRMATIONS = 3
+"""How often a difference from a stored run must recur before an unfinished experiment starts over."""
 MAX_SHARE_REPEATED = 0.1
 """More than `MAX_REPEATS` runs are repeated only if they are at most this share of the stored ones."""
 REDRAWN = (
@@ -157,11 +160,14 @@ def _why_not_reused(ledger: Ledger, named: NamedPlan, settings: Any, say: Say) -
         return USES_SERVER
     if not runs:
         return None
+    own = {run.run_key for run in runs if run.experiment == named.name}
     is_adaptive = method_of(named.config).traits.is_adaptive
     if not is_adaptive:  # otherwise a later round may ask for any run
         wanted = set(named.plan.runs.run_keys())
         # A new point may start from the stored warm-up of another.
         runs = [run for run in runs if run.run_key in wanted] or runs[:1]
+    if any(run.uses_server and run.run_key not in own for run in runs):
+        return USES_SERVER
     firsts = _first_of_each_point(runs)
     limit = max(MAX_REPEATS, MAX_SHARE_REPEATED * len({run.run_key for run in runs}))
     if len(firsts) <= limit:
@@ -194,6 +200,9 @@ def _any_differs(
 
     goes_on = named.use is not None and named.use.way in (Way.SAME, Way.EXTEND)
     goes_on = goes_on and not named.is_complete
+    binding = settings.binding
+    seeds_itself = binding.kind == "command" and binding.seed_parameter is None
+    varying: set[tuple[Part, str]] = set()
     for name, group in groupby(runs, lambda run: run.experiment):
         experiment = ledger.experiment(name)
         assert experiment is not None
@@ -205,11 +214,19 @@ def _any_differs(
             folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
             stored = RunContent.of_result(row.summary or {}, row.details, folder)
             again = repeated(spec, settings)
-            if compare_contents(replace(stored, head=row.ledger_head), again).differences:
-                return not (
-                    goes_on and compare_contents(again, repeated(spec, settings)).differences
-                )
+            differing = _differing(replace(stored, head=row.ledger_head), again)
+            for _ in range(CONFIRMATIONS if goes_on else 0):
+                if differing - varying:
+                    varying |= _differing(again, repeated(spec, settings))
+            if varying and seeds_itself:
+                return False
+            if differing - varying:
+                return True
     return False
+
+
+def _differing(old: RunContent, new: RunContent) -> set[tuple[Part, str]]:
+    return {(each.part, each.name) for each in compare_contents(old, new).differences}
 
 
 def _is_shown_differently(named: NamedPlan) -> bool:

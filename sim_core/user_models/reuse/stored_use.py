@@ -113,14 +113,14 @@ class UncheckedRun(NamedTuple):
 def unchecked_runs(ledger: Ledger, code_hash: str, program: str) -> list[UncheckedRun]:
     """Return the runs that have used a server, a program, or an incidental variable that has changed.
 
-    A run is listed for each experiment that has it. First replicates come first.
+    A run is listed for each experiment that has it, also if it is quarantined there. First replicates come first.
     """
     links = EXPERIMENT_RUNS.c
     is_linked = (links.run == RUNS.c.id) & (links.horizon == SUMMARIES.c.horizon)
     query = (
         select(links.experiment, links.point, RUNS.c.run_key, REACHES_OUT, USES_SERVER, INCIDENTAL)
         .select_from(RESULTS.join(EXPERIMENT_RUNS, is_linked))
-        .where(_of(code_hash, program), links.run_state == State.FINISHED)
+        .where(_of(code_hash, program), links.run_state.in_([State.FINISHED, State.QUARANTINED]))
         .order_by(links.replicate, RUNS.c.id, links.experiment)
     )
     texts = select(INCIDENTAL).select_from(RESULTS).where(_of(code_hash, program)).distinct()

@@ -61,7 +61,8 @@ SCOPES = {
     "a constructor": "Model.__init__.",
     "a late step": "Model.step.",
 }
-WORDS = dict.fromkeys(("random.seed", "np.random.seed", "Random.seed", "RandomState.seed"), "seed")
+WORDS = {name: name for name in ("random.seed", "np.random.seed")}
+WORDS |= dict.fromkeys(("Random.seed", "RandomState.seed"), "rng.seed")
 WORDS |= {"imported seed": "start", "Mesa": "model"}
 """What the statement with the seed assigns or calls, unless that is `x`."""
 REFUSAL = "All replicates share the seed in"

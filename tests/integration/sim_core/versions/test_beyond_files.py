@@ -16,7 +16,7 @@ from quorumlab.flows.launching import runs_check
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models.process import pool
 from tests.support.commands.inline import call
-from tests.support.commands.projects import command, first_run, ran, write
+from tests.support.commands.projects import attempt, command, first_run, ran, write
 
 ONCE = ("check_seed=false", "experiment.replicates=1")
 REPEATED = "one stored run is repeated"
@@ -183,6 +183,37 @@ def test_resume_keeps_runs_only_if_no_point_has_other_data(server, town, price):
     assert ("2 reused" in done.out) == is_unchanged, done
 
 
+def test_measured_time_does_not_hide_other_data_from_resume(server):
+    code = "import time, m\ndef f(x=0, seed=0): return {'result': m.f(x), 'now': time.time_ns() % 10**9}"
+    write({"timed.py": code})
+    del server.prices["3"]
+    assert command("timed.py:f", *TOWNS, *ONCE, "experiment.name=a").code == 1
+    assert "2 reused" in call("resume", "a", columns=400).out
+    server.prices |= {"2": 500, "3": 30}
+    assert call("resume", "a").code == 0
+    assert stored_results("a") == [10, 30, 500]
+
+
+def test_quarantined_runs_of_a_server_are_not_reused(server):
+    rule = "[{type: expect_column_values_to_be_between, kwargs: {column: result, min_value: 99}}]"
+    write({"checks.yaml": rule})
+    checked = ("parameters.x=1", "validation.expectations=checks.yaml", "validation.mode=strict")
+    assert attempt("--model", "m.py:f", *ONCE, *checked, "experiment.name=a").code == 1
+    server.prices["1"] = 500
+    assert result("parameters.x=1", name="b") == ([500], False)
+
+
+def test_resume_takes_no_run_that_another_experiment_has_from_a_server(server):
+    write({"pick.py": "import m\ndef f(seed=0): return m.f(seed)"})
+    settings = ("experiment.seeds=[1,2]", "experiment.replicates=2", "check_seed=false")
+    prices, server.prices = server.prices, {}
+    assert attempt("--model", "pick.py:f", *settings, "experiment.name=a").code == 1
+    server.prices = prices
+    ran("--model", "pick.py:f", *settings, name="b")
+    server.prices["2"] = 500
+    assert ran("--model", "pick.py:f", *settings, name="a").values("result") == [10, 500]
+
+
 def test_checkpoint_with_data_of_a_server_serves_no_other_experiment(server):
     code = """
         from m import f
@@ -235,7 +266,7 @@ def test_program_with_too_many_points_to_check_is_simulated_again(server, monkey
 
 def test_program_without_a_seed_can_be_extended():
     write({"m.sh": "echo result: $$"})
-    (first,), _ = result("parameters.x=1", model="sh m.sh {x}", name="a")
+    (first,), _ = result("parameters.x=1", "seed_type=own", model="sh m.sh {x}", name="a")
     assert call("resume", "a", "experiment.replicates=2").code == 0
     runs = json.loads(Path("workspace/experiments/a/summary.json").read_text())["runs"]
     assert runs[0]["metrics"]["result"] == first
