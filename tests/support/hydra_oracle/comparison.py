@@ -77,6 +77,8 @@ def by_quorumlab(sweep: Sweep, folder: Path) -> dict[str, int] | str:
             return done.err
         runs = quorumlab.load("e").runs
     factors = [f"parameters.{word.key}" for word in sweep.words if len(word.values) > 1]
+    if all(word.key != "algo" for word in sweep.words):  # a key `kind` then has its section's name
+        factors = [factor.removesuffix(".kind") for factor in factors]
     jobs = runs[[*factors, "model_seed"]].astype(object).itertuples(index=False)
     return {_name_of(job): int(digest) for job, digest in zip(jobs, runs["digest"], strict=True)}
 
