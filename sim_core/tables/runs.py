@@ -112,7 +112,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     has_chance = _replicates_differ(reduced.rows, roles.points, results)
     runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
     is_by_point = not request.points or roles.points == ["label"]
-    has_draws = bool(layout.point) and "draw" in cells.names and is_by_point
+    is_ours = bool(layout.point) or "ledger_head" in cells.names
+    has_draws = is_ours and "draw" in cells.names and is_by_point
     if has_draws and cells.frame["draw"].any():
         runs = _with_draws(runs, cells)
     if not request.metrics:
