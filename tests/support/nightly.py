@@ -34,7 +34,7 @@ FILE_DURATIONS = FOLDER.parent / "durations.json"
 """Seconds by file, for all tests that are not nightly. Files of less than a second are left out."""
 UNKNOWN_SECONDS = 10
 NIGHT_SECONDS = 4 * 3_600
-LONG_SECONDS = 45
+LONG_SECONDS = 40
 NIGHTS = range(1, 8)
 SHARE_SECONDS = 45
 QUICK_SECONDS = 1
