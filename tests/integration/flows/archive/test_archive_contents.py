@@ -71,6 +71,7 @@ def test_observed_runs_get_what_they_used(monkeypatch):
     model = """
         import glob, importlib, os, pathlib
         def f(town="a", seed=0):
+            import networkx  # for a late import, quorumlab itself searches all Python files
             print([str(path) for path in pathlib.Path().iterdir() if path.is_file()])
             rate = importlib.import_module("pack.inner." + "rates").RATE
             size = float(open(f"towns/{town}.txt").read()) + float(open("link.txt").read())
