@@ -81,7 +81,8 @@ def check_not_replaced(overrides: Sequence[Override]) -> None:
     """
     for outer, inner in itertools.permutations(overrides, 2):
         is_inside = is_within(outer.key, ["parameters"]) and inner.key.startswith(f"{outer.key}.")
-        if is_inside and Kind.GIVEN in (outer.kind, inner.kind) and isinstance(outer.value, str):
+        is_given = is_inside and Kind.GIVEN in (outer.kind, inner.kind)
+        if is_given and isinstance(outer.value, str) and outer.is_inert:
             raise ConfigurationError(f"{inner.key} is given twice: also by {outer}. Remove one")
 
 

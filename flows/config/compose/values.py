@@ -73,9 +73,14 @@ def read_values(
     with explained(overrides):
         composition = in_written_order(unresolved(config_name, overrides), overrides)
     if is_hydra_app and (of_app := with_options(composition, overrides)):
-        composed = _values_of(of_app, config_name, overrides)
-        if is_hydra_app(composed.values):
-            return composed
+        try:
+            composed = _values_of(of_app, config_name, overrides)
+        except ConfigurationError:  # for another model, a section such as `${usual}` is no option
+            if is_hydra_app(_values_of(composition, config_name, overrides).values):
+                raise
+        else:
+            if is_hydra_app(composed.values):
+                return composed
         check_not_replaced(overrides)
     return _values_of(composition, config_name, overrides)
 

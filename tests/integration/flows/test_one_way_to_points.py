@@ -193,7 +193,9 @@ def test_column_of_draws_asks_for_a_value_of_a_new_key(tmp_path):
 def test_factor_in_a_derived_section_leaves_its_other_keys():
     section = ("+usual={birth: 1, death: 2}", "parameters.rates=${usual}")
     design = ("design=grid", "design.factors={parameters.rates.birth: [3,4,5]}")
-    rates = [point["rates"] for point in parameters_of(*section, *design)]
+    points = parameters_of(*section, *design, "parameters.n=${parameters.rates.death}")
+    assert [point["n"] for point in points] == [2, 2, 2]
+    rates = [point["rates"] for point in points]
     assert rates == [{"birth": birth, "death": 2} for birth in (3, 4, 5)]
 
 

@@ -176,22 +176,11 @@ def test_new_experiment_reuses_no_run_of_other_libraries_and_has_the_same_number
 
 @pytest.mark.nightly_except(CONTINUED)
 @pytest.mark.parametrize("release", ["cb6c1a75", CONTINUED])
-def test_users_model_of_another_python_is_refused_until_it_is_run_again(used):
-    last = used.expected["last"]
-    for command in (
-        ("resume", "stock-halted"),
-        ("resume", "stock-3", "simulation.steps=6"),
-        ("replay", last["stock-3"]["runs"]["run_id"][0]),
-    ):
-        done = call(*command, columns=400)
-        assert done.code == 2, done
-        assert re.search("3.11 -> .* own Python, .* or start again with quorumlab run", done.err)
-    assert differences(read("stock-3"), last["stock-3"]) == {}
-    said = used.call(*LAST_COMMANDS["stock-halted"].arguments)
+def test_users_model_of_another_python_is_resumed_to_the_numbers_of_its_release(used, release):
+    assert ("starts over" in used.call("resume", "stock-halted")) == (release != CONTINUED)
     expected = used.expected["resumed"]["stock-halted"]
     assert read("stock-halted")["runs"]["sales"] == within_rounding(expected["runs"]["sales"])
-    kept = re.search(r"kept as (\S+)", said)[1]
-    assert read(kept)["steps"].items() >= last["stock-halted"]["steps"].items()
+    assert differences(read("stock-3"), used.expected["last"]["stock-3"]) == {}
 
 
 @pytest.mark.nightly
