@@ -56,6 +56,7 @@ from ..libraries import AT_START, copy, is_library, is_well_known, mirrored
 from ..messages import Request, Response
 from ..protocol import PACKAGE_FOLDER, PRINTED, is_own_file
 from ..startup._quorumlab_use import PATH, TREE
+from ..system.descriptors import read_unnoticed
 
 NOTE_BYTES = 2**16
 MAX_NOTED = 200
@@ -263,7 +264,7 @@ class Project:
         """Whether a run may change its folder or arguments, which an unknown library may remember."""
         for file in sorted(files):
             if file.suffix in (".py", ".ipynb") and os.access(file, os.R_OK) and file.is_file():
-                source = _read_unnoticed(file)
+                source = read_unnoticed(file)
                 is_executed = is_import_shared and file in loaded
                 name = os.path.relpath(file, project)
                 if not self.obstacle and _may_set_variables(source, is_executed=is_executed):
@@ -271,15 +272,6 @@ class Project:
                 if not self.obstacle and USES_WARNINGS.search(source):
                     self.obstacle = f"{name} may catch warnings or turn them into errors"
                 self.may_move |= b"chdir" in source or b"argv" in source
-
-
-def _read_unnoticed(file: Path) -> bytes:
-    """Read a file of the copy without a new access time, which would count as a run's use of it."""
-    flags = 0
-    if sys.platform == "linux" and file.stat().st_uid == os.geteuid():  # only its owner may ask
-        flags = os.O_NOATIME
-    with os.fdopen(os.open(file, os.O_RDONLY | flags), "rb") as opened:
-        return opened.read()
 
 
 def _may_set_variables(source: bytes, *, is_executed: bool) -> bool:

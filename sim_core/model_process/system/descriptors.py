@@ -6,6 +6,7 @@ import os
 import stat
 import sys
 from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -164,3 +165,12 @@ def pipe_for_forks() -> tuple[int, int]:
         for descriptor in ends:
             os.set_blocking(descriptor, False)
     return ends
+
+
+def read_unnoticed(file: Path) -> bytes:
+    """Read a file of the copy without a new access time, which would count as a run's use of it."""
+    flags = 0
+    if sys.platform == "linux" and file.stat().st_uid == os.geteuid():  # only its owner may ask
+        flags = os.O_NOATIME
+    with os.fdopen(os.open(file, os.O_RDONLY | flags), "rb") as opened:
+        return opened.read()

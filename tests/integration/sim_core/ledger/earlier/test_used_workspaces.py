@@ -170,7 +170,8 @@ def test_new_experiment_reuses_no_run_of_other_libraries_and_has_the_same_number
         (ended,) = used.expected["ended"][name]
         arguments = LAST_COMMANDS[name]._replace(name=f"{name}-again").arguments
         done = call(*arguments, *ledger, columns=400)
-        assert f"({2 if release == NEWEST else 0} reused)" in done.out, done
+        is_reused = release == NEWEST and name == "network-12"  # users' models have another stamp
+        assert f"({2 if is_reused else 0} reused)" in done.out, done
         assert differences(read(f"{name}-again"), numbers(ended)) == {}, name
 
 
