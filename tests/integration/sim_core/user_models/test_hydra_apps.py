@@ -27,7 +27,7 @@ FILES = {
     """,
     "plain.py": "def f(rule=None): return 1",
     "cfg/main.yaml": "{defaults: [_self_, rule: add, db@source: lite], seed: 0, factor: 1, tag: ''}",
-    "cfg/open.yaml": "{defaults: [_self_, rule: '???'], seed: 0, factor: 1, tag: ''}",
+    "cfg/open.yaml": "{defaults: [_self_, rule: '???', db@source: lite], seed: 0, factor: 1, tag: ''}",
     "cfg/swept.yaml": "{defaults: [main], hydra: {sweeper: {params: {factor: '1,2', seed: '4,5'}}}}",
     "cfg/db/lite.yaml": "{port: 0, debug: false}",
     "cfg/rule/add.yaml": "{kind: add, size: 1, seed: '${seed}'}",

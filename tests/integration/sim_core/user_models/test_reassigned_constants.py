@@ -36,7 +36,7 @@ def write_model(got, top="", inside=""):
     ("setting", "top", "inside", "place"),
     [
         ("BEDS=20", "settings.BEDS = 3", "", "m.py:2"),
-        ("BEDS=20", "", "vars(settings).update(BEDS=3)", "the model's code"),
+        ("BEDS=20", "", "vars(settings).update([('BEDS', 3)])", "the model's code"),
         ("BEDS=20", "from settings import *; BEDS = 3", "", "m.py:2"),
         ("SIZES=[5]", "", "settings.SIZES = [3]", "m.py:4"),
         ("WARD.beds=20", "", "settings.WARD['beds'] = 3", "m.py:4"),

@@ -13,6 +13,7 @@ from mlflow import MlflowClient
 from mlflow.tracking import fluent
 
 import quorumlab
+from quorumlab.tasks.report.drawing.study_figures import StudyFigures
 from tests.integration.tasks.mlflow.test_tracking import client_of
 from tests.support.commands.inline import call, own_environment
 
@@ -119,7 +120,7 @@ def test_points_have_the_peak(folder, words, key):
 @pytest.mark.nightly
 def test_points_follow_their_parent_when_it_is_replaced(folder, monkeypatch):
     monkeypatch.setattr(
-        "quorumlab.tasks.stages.write_results._write_figures", lambda *_: ([], [])
+        "quorumlab.tasks.stages.write_results._write_figures", lambda *_: (StudyFigures({}, []), [])
     )  # they take seconds
     wanted = [("e", ""), ("speed-1", "e"), ("speed-2", "e")]
     sweep(folder, name="e")

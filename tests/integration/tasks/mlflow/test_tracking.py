@@ -27,6 +27,7 @@ from quorumlab.flows.recovery.reconcile import reconcile_workspace
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.store.client import mlflow_client
+from quorumlab.tasks.report.drawing.study_figures import StudyFigures
 from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call
 from tests.support.ledger.ledger_tools import rechain
@@ -106,7 +107,7 @@ def test_a_point_is_a_run_with_means_curves_and_its_replicates(folder: Path) -> 
         assert len(client.get_metric_history(point["mlflow_run_id"], "steps/messages_sent")) == 10
         table = client.download_artifacts(point["mlflow_run_id"], "replicates.csv")
         assert len(Path(table).read_text().splitlines()) == 1 + 2
-        assert Path(table).read_text().startswith("run_id,")
+        assert Path(table).read_text("utf-8-sig").startswith("run_id,")
         (mean,) = client.get_metric_history(point["mlflow_run_id"], "messages_sent")
         assert mean.step == 0
     (whole,) = runs.keys() - {point["mlflow_run_id"] for point in found["points"]}
@@ -121,7 +122,9 @@ def test_a_point_is_a_run_with_means_curves_and_its_replicates(folder: Path) -> 
 @pytest.fixture
 def _no_pictures(monkeypatch):
     """`publish` always draws them, which takes seconds. test_every_model.py looks for them."""
-    monkeypatch.setattr("quorumlab.tasks.stages.write_results._write_figures", lambda *_: ([], []))
+    monkeypatch.setattr(
+        "quorumlab.tasks.stages.write_results._write_figures", lambda *_: (StudyFigures({}, []), [])
+    )
 
 
 @pytest.mark.nightly
