@@ -11,6 +11,7 @@ import numpy as np
 import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
+from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.frame import Frame
@@ -232,6 +233,15 @@ class RunTables:
         named = {key: pd.Categorical(runs[key], runs[key].unique()) for key in ("run_id", "label")}
         run_columns: pd.DataFrame = runs.assign(**named).loc[rows].reset_index(drop=True)
         return pd.concat([run_columns, data, factors.take(rows).reset_index(drop=True)], axis=1)
+
+
+def columns_of_run(
+    workspace: Path, run: RunRecord, table: str, columns: Sequence[str]
+) -> dict[str, NDArray[np.float64]]:
+    """Return numeric columns of one finished run's table. An empty cell is NaN."""
+    tables = RunTables(workspace, [run], table)
+    rows = tables.read(tables.parts[0], columns)
+    return {name: rows[name].cast(pa.float64(), safe=False).to_numpy() for name in columns}
 
 
 def _at_steps(file: pq.ParquetFile, columns: Sequence[str], steps: Any) -> pa.Table:
