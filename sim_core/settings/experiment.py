@@ -223,16 +223,23 @@ class TimeConfig(Frozen):
     """The length of one step in that unit."""
     start: float | None = None
     """The time at which charts show the values of the first step. The default is the end of that
-    step, or 0 if the unit is `step`."""
+    step, so an initial state is at 0. If the unit is `step`, the default is the step's number."""
 
-    def at(self, step: Any) -> Any:
+    def at(self, step: Any, first_step: int = 0) -> Any:
         """Return the time of a step, or of an array of steps.
 
-        >>> TimeConfig().at(0), TimeConfig(unit="day").at(0)
-        (0.0, 1.0)
+        `first_step` is the number that the runs give to the state after their first step.
+
+        >>> days = TimeConfig(unit="day")
+        >>> days.at(0, first_step=1), days.at(15, first_step=1), days.at(0, first_step=0)
+        (0.0, 15.0, 1.0)
+        >>> TimeConfig().at(15, first_step=1), TimeConfig().at(15, first_step=0)
+        (15.0, 15.0)
         """
-        usual = 0.0 if self.unit == "step" else self.per_step
-        return (usual if self.start is None else self.start) + step * self.per_step
+        if self.start is None and self.unit == "step":
+            return step * self.per_step
+        start = self.per_step if self.start is None else self.start
+        return start + (step - first_step) * self.per_step
 
 
 class OutputConfig(Frozen):
