@@ -30,6 +30,9 @@ points: {}
 # What the study measures; see docs/guides/metrics.md. By default, quorumlab chooses.
 # outcomes: {peak: "max(ill)", rate: dead / size}
 
+# What a series is after its run has ended: last, zero or unknown, for all series or for each.
+# after_end: {stock: last, sold: zero}
+
 # The columns that identify a row, if a run returns a table of conditions.
 # within: [rule, load]
 

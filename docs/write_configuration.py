@@ -32,7 +32,7 @@ TOPICS = {
     "Measurement and intervention": ("metrics", "intervention"),
     "Files, checkpoints and limits": ("workspace", "checkpoint", "limits", "output", "retention"),
     "Monitoring": ("adaptation", "monitoring", "alerts", "profiling", "logging"),
-    "Outcomes and figures": ("outcomes", "figures", "titles", "within", "thresholds"),
+    "Outcomes and figures": ("outcomes", "after_end", "figures", "titles", "within", "thresholds"),
 }
 """Small sections that share a heading and a table."""
 DESCRIBED = {

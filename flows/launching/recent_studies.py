@@ -25,6 +25,7 @@ AFTER_THE_RUNS = (
     "figures",
     "titles",
     "outcomes",
+    "after_end",
     "comparison",
     "within",
     "output",

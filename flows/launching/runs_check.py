@@ -54,6 +54,7 @@ DRAWING = {
         ("figures", "titles", "outcomes", "comparison", "output", "metrics", "within"), True
     ),
     "thresholds": True,
+    "after_end": True,
     "experiment": {"title"},
 }
 """The settings that say how results are shown."""

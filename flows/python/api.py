@@ -26,6 +26,7 @@ from quorumlab.flows.environment import Output
 from quorumlab.flows.launching.launch import launch_study
 from quorumlab.flows.python.arguments.overrides import (
     Arguments,
+    after_end_overrides,
     outcome_overrides,
     within_overrides,
 )
@@ -71,6 +72,7 @@ def run(
     parameters: Mapping[str, Any] | list[Mapping[str, Any]] | pd.DataFrame | None = None,
     intervention: Mapping[str, Any] | None = None,
     outcomes: Mapping[str, str] | None = None,
+    after_end: str | Mapping[str, str] | None = None,
     within: str | Sequence[str] | None = None,
     replicates: int | None = None,
     steps: int | None = None,
@@ -111,6 +113,8 @@ def run(
             name, such as `{"peak": "max(queue)"}`. Each value is an expression, a numeric
             parameter, or an arithmetic formula of these. By default, quorumlab chooses the
             outcomes.
+        after_end: What a series is after its run has ended: `"last"`, `"zero"` or `"unknown"`, or a
+            dictionary with one of these for each series. By default, nothing is assumed.
         within: The columns that identify a row of the table that the model returns, such as
             `["rule", "load"]`. They become factors, and each row counts as a point.
         replicates: The number of runs of each point, each with a different seed. The default is 30,
@@ -153,7 +157,12 @@ def run(
         [1, 2, 3]
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
-    overrides = (*overrides, *outcome_overrides(outcomes), *within_overrides(within))
+    overrides = (
+        *overrides,
+        *outcome_overrides(outcomes),
+        *after_end_overrides(after_end),
+        *within_overrides(within),
+    )
     arguments = Arguments(
         overrides, model, parameters, settings, workspace, orchestrator, intervention
     )

@@ -11,8 +11,8 @@ validate them, so this package needs no Hydra.
 - `experiment` has `ExperimentConfig`, which lists all sections, and the small sections themselves.
 - `design` has designs, comparisons, stopping rules and searches.
 - `factors` has the ranges, lists and distributions from which their values come.
-- `calibrate`, `figures`, `ledger`, `metrics`, `outcomes`, `seeds`, `titles`, `uncertainty`,
-  `validation` and `within` have one topic each.
+- `after_end`, `calibrate`, `figures`, `ledger`, `metrics`, `outcomes`, `seeds`, `titles`,
+  `uncertainty`, `validation` and `within` have one topic each.
 
 The docstring of a field is its text in docs/reference/configuration.md and in Prefect's forms. After
 an edit, run `docs/write_configuration.py`. A field marked `readOnly` is filled in by quorumlab, and

@@ -13,6 +13,7 @@ from pydantic import Field, ValidationError, field_validator, model_validator
 
 from quorumlab.sim_core.errors import ConfigurationError, HasPassword
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Name, Positive
+from quorumlab.sim_core.settings.after_end import AfterEnd
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig
 from quorumlab.sim_core.settings.design import (
     ComparisonConfig,
@@ -420,6 +421,12 @@ class ExperimentConfig(ModelSettings):
     """The numbers that the study is about, by name, such as `{peak: "max(ill)", rate: dead / size}`. Each
     is an expression, a numeric parameter, or arithmetic between these, and may end in `:higher` or
     `:lower`. By default, quorumlab chooses the outcomes."""
+
+    after_end: AfterEnd = None
+    """What a series is after its run has ended: its `last` value, `zero`, or `unknown`. Give one word for
+    all series, or one for each, as in `{stock: last, sold: zero}`. `last` and `zero` extend curves and
+    windows, and with `unknown` a mean curve ends with its shortest run. With null, quorumlab assumes
+    nothing, and asks if a figure or a threshold depends on it."""
 
     figures: Figures = Field({}, exclude_if=operator.not_)
     """The charts of the study, by name, such as `{peaks: {x: beta, y: peak, color: size}}`. If you name

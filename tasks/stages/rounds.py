@@ -15,7 +15,7 @@ they are not simulated again.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import count
 
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
@@ -26,14 +26,16 @@ from quorumlab.sim_core.results.outcomes.expressions import expect_named
 from quorumlab.sim_core.results.outcomes.formulas import uses_length
 from quorumlab.sim_core.results.outcomes.named import expect_outcomes
 from quorumlab.sim_core.results.records.record import metric_names
+from quorumlab.sim_core.results.series.stored_series import stored_series
 from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.results.tables.dictionaries import may_need_larger_runs
 from quorumlab.sim_core.results.tables.within_checks import expect_compared_rows, expect_rows
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.after_end import SECTION as AFTER_END
 from quorumlab.sim_core.settings.metric_settings import named_metrics
 from quorumlab.sim_core.text.durations import in_units
-from quorumlab.sim_core.text.messages import similar_names
+from quorumlab.sim_core.text.messages import expect_known, similar_names
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.stages.register import write_plan
 
@@ -107,6 +109,8 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
         history = History(session.ledger, session.experiment())
         if method.traits.is_sample:
             _check_named_metrics(session, history)
+        if isinstance(config.after_end, dict) and number == 1:
+            _check_series(config.after_end, history)
         if config.named_thresholds and number == 1:
             from quorumlab.sim_core.methods.thresholds.reading import expect_readable
 
@@ -160,6 +164,14 @@ def _check_named_metrics(session: Session, so_far: History) -> None:
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         if metrics:
             expect_named(session.ledger, so_far.records, metrics, key)
+
+
+def _check_series(after_end: Iterable[str], so_far: History) -> None:
+    """Check the names in `after_end` against the series of the finished runs."""
+    finished = [run for run in so_far.records if run.state == State.FINISHED]
+    if finished:
+        known = list(stored_series(so_far.ledger, finished))
+        expect_known("series", after_end, known, key=AFTER_END)
 
 
 def _format_time_left(seconds: float) -> str:

@@ -64,7 +64,15 @@ from quorumlab.tasks.validation.files import write_validation
 
 SUMMARY = "summary.json"
 RUNS = "runs.parquet"
-NOT_IN_LARGE_TABLES = ("figures", "titles", "output", "tracking", "orchestrator", "executor")
+NOT_IN_LARGE_TABLES = (
+    "figures",
+    "titles",
+    "after_end",
+    "output",
+    "tracking",
+    "orchestrator",
+    "executor",
+)
 EDITION = 6
 """Raise this number after you correct what the files show. A repeated command then writes them again."""
 

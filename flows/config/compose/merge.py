@@ -72,12 +72,12 @@ PLAIN = re.compile(
 """An override that sets one number or word, or the string from `--model` or `--python`."""
 INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
 OPEN_SECTION = re.compile(
-    r"\+*(parameters|classes|metrics|outcomes|figures|titles|thresholds|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
+    r"\+*(parameters|classes|metrics|outcomes|after_end|figures|titles|thresholds|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
 )
 """Sections whose keys Hydra does not know, because users choose them or the default is null."""
 NOT_IN_CONF = re.compile(
-    r"experiment(\.|=\{(.*,)?\s*)title\s*[=:]|optimise(\.|=\{(.*,)?\s*)choices\s*[=:.]|within="
+    r"experiment(\.|=\{(.*,)?\s*)title\s*[=:]|optimise(\.|=\{(.*,)?\s*)choices\s*[=:.]|within=|after_end="
 )
 """An override of a setting that `conf/` leaves out, because quorumlab usually fills it in,
 or because a plug-in may have a setting of that name."""

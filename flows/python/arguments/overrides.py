@@ -86,6 +86,7 @@ class Arguments:
             return factors
         config_sections = {*ExternalExperiment.model_fields, *groups()} - {
             "outcomes",
+            "after_end",
             "figures",
             "titles",
             "within",
@@ -250,6 +251,13 @@ def within_overrides(within: str | Sequence[str] | None) -> list[str]:
     if not isinstance(names, Sequence) or not all(isinstance(name, str) for name in names):
         raise ConfigurationError('within: expected names of columns, such as ["rule", "load"]')
     return [f"within=[{','.join(map(quoted, names))}]"]
+
+
+def after_end_overrides(after_end: str | Mapping[str, str] | None) -> list[str]:
+    """Return the overrides that say what the series are after the end of a run."""
+    if isinstance(after_end, Mapping):
+        return [f"after_end.{series}={override_value(rule)}" for series, rule in after_end.items()]
+    return [] if after_end is None else [f"after_end={override_value(after_end)}"]
 
 
 def outcome_overrides(outcomes: Mapping[str, str] | None) -> list[str]:

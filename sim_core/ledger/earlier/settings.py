@@ -56,7 +56,7 @@ def upgrade_settings(stored: Mapping[str, Any], model: str = FIRST_MODEL) -> Val
     other models may have a setting `isolation` of their own.
 
     >>> upgrade_settings({"cost": {"missed": 3, "blocked": None}, "experiment": {"fork": True}})
-    {'experiment': {}, 'comparison': {'cost': {'missed': 3}}}
+    {'experiment': {}, 'after_end': 'last', 'comparison': {'cost': {'missed': 3}}}
     >>> upgrade_settings({"traffic": {"kind": "table", "columns": None}})
     {'traffic': {'kind': 'table', 'columns': {}}}
     >>> [upgrade_settings({"isolation": "shared"}, model) for model in ("external", "hospital")]
@@ -71,6 +71,8 @@ def upgrade_settings(stored: Mapping[str, Any], model: str = FIRST_MODEL) -> Val
         traffic["columns"] = {}  # null meant that no column is named
     if model == "external" and values.get("isolation") == "shared":  # run keys never had it
         values["isolation"] = None
+    if "experiment" in stored:  # releases without this key carried a run's last value forward
+        values.setdefault("after_end", "last")
     _rename(values)
     _join_direction(values)
     _remove(values)

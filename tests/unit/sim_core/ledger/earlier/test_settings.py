@@ -18,6 +18,7 @@ def test_stored_keys_are_renamed_joined_or_dropped():
     }
     assert upgrade_settings(stored) == {
         "experiment": {"seed": 3},
+        "after_end": "last",
         "executor": {"partitions": 2},
         "ledger": {"lock_timeout_seconds": 7},
         "profiling": {"kind": "growth"},
@@ -25,7 +26,7 @@ def test_stored_keys_are_renamed_joined_or_dropped():
     }
 
 
-@pytest.mark.parametrize("more", [{}, {"model": "shop", "experiment": {}}])
+@pytest.mark.parametrize("more", [{}, {"model": "shop", "experiment": {}, "after_end": None}])
 def test_other_models_keep_sections_with_old_names(more):
     settings = {"cost": {"missed": 3}, "cache": {"memory_mb": 5}, **more}
     assert upgrade_settings(settings) == settings
