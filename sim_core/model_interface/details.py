@@ -17,6 +17,8 @@ class Details(TypedDict, total=False):
     has_unseeded: bool  # a generator that it made without a seed was given one
     reassigned: dict[str, str]  # where its code replaced settings; see `reassigned`
     length: int  # the steps that the model took
+    first_step: int  # the number of the ledger's first step; 0 unless given
+    initial_state: dict[str, float]  # step 0, if the model has recorded it
     changed: list[str]  # the attributes that its intervention gave another value, or "apply"
     source: str  # where the metrics were found
     units: dict[str, str]

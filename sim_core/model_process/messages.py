@@ -116,6 +116,7 @@ class Response(TypedDict, total=False):
     counters: Values  # see `reading.counters`
     source: str | None  # where the metrics were found
     last_collected: Values
+    initial_state: Values  # the metrics of step 0
     records: Values  # tables, see `reading.columns`
     tables: dict[str, str]  # CSV files
     shapes: Values  # empty lists and the like, see `Report._shapes`

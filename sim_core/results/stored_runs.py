@@ -135,6 +135,7 @@ def run_records(
         is_described_by_user=isinstance(section, Mapping) and section.keys() >= declared.keys(),
         titles=_own_section(experiment, TITLES),
         figures=drawings_in(_own_section(experiment, FIGURES)),
+        after_end=experiment.config["after_end"] if _is_set(experiment, "after_end") else None,
         reports_length=any(LENGTH in (row.summary or ()) for row in rows),
     )
     doubts = [*units.warnings(), *_doubts_about(experiment, rows)]

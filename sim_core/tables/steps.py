@@ -133,7 +133,7 @@ def _of_several_rows(
             values[metric] = [float(own[-1]) for own, _ in series]
             courses[metric] = [course_of(own.astype(float), steps) for own, steps in series]
             continue
-        found = [expression.evaluate(own, steps=steps, horizon=horizon) for own, steps in series]
+        found = [expression.evaluate(own, steps) for own, steps in series]
         values[metric] = np.array(found, dtype=np.float64).tolist()
         if expression.carries_forward(int(ends.min()) + 1, horizon):
             notes.append(f"in {metric}, runs that stopped early keep their last value")

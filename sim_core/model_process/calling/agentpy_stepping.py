@@ -18,18 +18,21 @@ class AgentPyStepper(Stepper):
 
     def own_step(self) -> Values:
         """Take one step and return what was recorded in it."""
+        if not self.length:
+            self.report.step = -1
+            self._keep_initial_state(self._recorded(since=0, named={}))
         self.model.sim_step()
         self.length += 1
-        return self._recorded(since=self.model.t)
+        return self._recorded(since=self.model.t, named=self._named())
 
     def final(self) -> Values:
         """Return what the model reports at its end, and the last records."""
         self.model.end()
         reported = self.report.flatten(reporters_of(self.model), has_data=True)
-        return {**reported, **self._recorded(since=0), **reported}
+        return {**reported, **self._recorded(since=0, named=self._named()), **reported}
 
-    def _recorded(self, since: int) -> Values:
-        values = self._named()
+    def _recorded(self, since: int, named: Values) -> Values:
+        values = dict(named)
         for kind, logs in self.model._logs.items():  # noqa: SLF001
             columns: dict[str, dict[int, list[Any]]] = {}
             for log in logs.values():

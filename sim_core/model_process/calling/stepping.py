@@ -109,6 +109,8 @@ class Stepper:
     """The flags such as `is_running` that were true before the first step."""
     changed: list[str] | None = None
     """What the run's intervention has changed, once it has been made."""
+    initial_state: Values = {}  # noqa: RUF012 - it is replaced, and never changed
+    """The metrics that the model has recorded before its first step."""
 
     def __init__(
         self,
@@ -228,6 +230,8 @@ class Stepper:
         for collector in self.collectors:
             catch_up(collector.collector, self.model)
             collector.before_step()
+        if not self.length:
+            self._note_initial_state(self.collectors)
         if self.simulator is not None:
             self.simulator.run_for(1)
         elif hasattr(type(self.model), "run_for") and is_from(type(self.model), "mesa"):
@@ -243,6 +247,9 @@ class Stepper:
             signal = None if returned is None else signal_in(returned)
             if signal is not None and signal not in self.signals:
                 self.signals.append(signal)
+        if not self.length and self.read_again:
+            first = [each for each in self.find_collectors() if each.name in self.read_again]
+            self._note_initial_state([each for each in first if each.mark == (0, None)])
         self.length += 1
         self.report.begin_step()
         self.reported = self._reported()
@@ -257,6 +264,28 @@ class Stepper:
             for each in collectors
         }
         return self.report.with_counts(self._metrics(collected))
+
+    def _note_initial_state(self, collectors: Collection[Collector]) -> None:
+        """Keep what some collectors hold, or else what a recorder will store, as step 0."""
+        self.report.step = -1  # the ledger counts from the first step
+        values = self._collected(
+            {
+                each.name: newest(each.collector) if each in collectors else {}
+                for each in self.collectors
+            }
+        )
+        recorder = recorder_of(self.model) if hasattr(type(self.model), "run_for") else None
+        if recorder and not (
+            self.length or self.collectors or optional(self.model, "metrics", None)
+        ):
+            values = self.report.flatten(recorded(recorder))
+        self._keep_initial_state(self.report.with_counts(values))
+
+    def _keep_initial_state(self, values: Values) -> None:
+        finite = {name: value for name, value in values.items() if math.isfinite(value)}
+        self.initial_state = finite | self.initial_state
+        self.report.counters.at_end.clear()
+        self.report.step = self.length
 
     def _advance_mesa(self) -> None:
         """Let one unit of time pass. Mesa 4.0.0a0 records after each `run_for`, also what is not due."""
@@ -274,6 +303,8 @@ class Stepper:
         if self.reported is None:
             self.reported = self._reported()
         collectors = self.find_collectors()
+        if not self.length:
+            self._note_initial_state(collectors)
         self.behind = [each for each in collectors if each.current is None and each.is_periodic]
         metrics = self._metrics(
             {each.name: each.final(may_read_again=self.may_read_again) for each in collectors}
@@ -431,14 +462,20 @@ class Stepper:
         names = (name for each in self.collectors for name in each.collector.model_vars)
         return any(name not in self.report.dropped for name in names)
 
-    def _metrics(self, collected: dict[str, Values]) -> Values:
-        metrics = dict(self.reported or {})
+    def _collected(self, collected: dict[str, Values]) -> Values:
+        """Return the metrics of all collectors. One that repeats a name puts its own name first."""
+        metrics: Values = {}
         taken = set[str]()
         for each in self.collectors:
-            names = {*each.collector.model_vars, *getattr(each.collector, "agent_reporters", ())}
             values = collected[each.name]
-            metrics.update(self.report.flatten({each.name: values} if names & taken else values))
-            taken |= names
+            is_repeated = not taken.isdisjoint(each.reporter_names)
+            metrics.update(self.report.flatten({each.name: values} if is_repeated else values))
+            taken |= each.reporter_names
+        return metrics
+
+    def _metrics(self, collected: dict[str, Values]) -> Values:
+        metrics = (self.reported or {}) | self._collected(collected)
+        taken = {name for each in self.collectors for name in each.reporter_names}
         has_reported = self.reported or self.source in ("metrics", "step")  # also an empty counter
         if has_reported or self.reporters or self._has_model_numbers():
             return metrics

@@ -353,6 +353,7 @@ class PythonModel:
             keep(report, started.tables())
             end |= {"length": started.length, "is_running": started.would_go_on(request["steps"])}
             end["flag"] = started.flag
+            end["initial_state"] = started.initial_state
             end["last_collected"] = started.last_collected(metrics)
         else:
             if reporters:

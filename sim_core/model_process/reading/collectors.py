@@ -166,6 +166,11 @@ class Collector:
         steps = notes_of(self.collector)["steps"]
         return len(steps) > 1 or any(steps)
 
+    @property
+    def reporter_names(self) -> set[str]:
+        """The names of its reporters of the model and of all agents."""
+        return {*self.collector.model_vars, *getattr(self.collector, "agent_reporters", ())}
+
     def before_step(self) -> None:
         """Remember how much has been collected."""
         self.mark = self._mark()

@@ -26,6 +26,7 @@ from quorumlab.sim_core.results.records.categories import with_shares
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.results.records.record import (
     RunRecord,
+    meanings_of,
     metric_names,
     with_metrics,
 )
@@ -36,7 +37,7 @@ from quorumlab.sim_core.results.series.stored_series import (
     stored_series,
 )
 from quorumlab.sim_core.runs.files.small_files import many_reads
-from quorumlab.sim_core.runs.records.stored import EMPTY_LISTS, descriptions, is_in_empty_list
+from quorumlab.sim_core.runs.records.stored import descriptions, is_in_empty, list_groups
 from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
     FORMS,
@@ -50,6 +51,8 @@ from quorumlab.sim_core.settings.metrics.expressions import (
 from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
+
+NO_VALUES = np.empty(0)
 
 
 @many_reads()
@@ -124,7 +127,8 @@ def _with_plain_expressions(
         for name in (expression.series, expression.clock)
         if name
     }
-    needed = {*stored.values()} if needs_all else used
+    axes = meanings_of(ended).axes
+    needed = {*stored.values()} if needs_all else used | {axes[name] for name in used & axes.keys()}
     read = ((run, {}) for run in ended) if needed == set() else series_of(ledger, ended, needed)
     columns = MetricColumns()
     values: dict[int, RunMetrics] = {}
@@ -177,66 +181,55 @@ def _evaluate(
     expressions: Mapping[str, Expression], record: RunRecord, series: Series
 ) -> tuple[Metrics, list[Doubt]]:
     """Return the value of each expression for one run, and the warnings about those values."""
-    horizon = record.horizon if record.horizon > 1 else None
     results: Metrics = {}
     caveats = []
-    length = max(1, length_of(record, series)) if expressions and horizon else 0
     for text, expression in expressions.items():
         if record.stored.scales.get(expression.series, 1) is None:  # the warning on units says why
             results[text] = None
             continue
-        values = series.get(expression.series, np.empty(0))
-        if expression.function == "sum" and (
-            _has_no_items(record, expression.series)
-            or (len(values) and _is_empty_window(record, expression, max(len(values), length)))
-        ):
-            results[text] = 0.0
-            continue
-        if expression.clock is not None:
-            results[text] = expression.over_time(values, series.get(expression.clock, np.empty(0)))
-            if results[text] is None:
-                problem = f"is undefined: {expression.clock} does not rise, or has another length,"
-                caveats.append(_caveat("undefined", text, problem))
-            continue
-        if record.horizon == OPEN:
-            horizon = _reach(expression, length)
-        if horizon is not None:
-            values = np.concatenate(
-                [values[:length], np.full(max(0, length - len(values)), np.nan)]
-            )
-        results[text] = expression.evaluate(values, horizon=horizon)
+        results[text] = _value(expression, record, series)
+        values = series.get(expression.series, NO_VALUES)
         if results[text] is None:
-            reason = "meets the condition" if expression.condition else "has a value for it"
-            caveats.append(_caveat("undefined", text, f"is undefined: no step {reason}"))
-        elif expression.carries_forward(len(values), horizon):
-            problem = "carries the final state forward after an early stop"
-            caveats.append(_caveat("carried-forward", text, problem))
-        elif np.count_nonzero(~np.isnan(values)) == 1:
+            reason = (
+                "no step meets the condition"
+                if expression.condition
+                else "no step has a value for it"
+            )
+            if expression.clock is not None:
+                reason = f"{expression.clock} does not rise, or has another length,"
+            caveats.append(_caveat("undefined", text, f"is undefined: {reason}"))
+        elif np.count_nonzero(~np.isnan(values)) == 1 and not _is_list(record, expression.series):
             problem = "comes from a single value, not from a series,"
             caveats.append(_caveat("single-value", text, problem))
     return results, caveats
 
 
-def _has_no_items(run: RunRecord, series: str) -> bool:
-    """Return whether a series is an empty list, as opposed to a missing or undefined one."""
-    if series in run.details.get(EMPTY_LISTS, ()):
-        return True
-    return series not in run.metrics and is_in_empty_list(run.details, series)
+def _value(expression: Expression, run: RunRecord, series: Series) -> float | None:
+    """Return the value of an expression for one run, on the axis of its series."""
+    name = expression.series
+    values = series.get(name, NO_VALUES)
+    if expression.function == "sum" and is_in_empty(run.details, name) and np.isnan(values).all():
+        return 0.0
+    axis = run.meanings.axes.get(name)
+    after_end = run.meanings.after_end_of(name)
+    if run.horizon <= 1 and not (run.first_step or _is_list(run, name)):
+        after_end = None
+    if expression.clock is not None:
+        times = series.get(expression.clock, NO_VALUES)
+        is_axis = axis == expression.clock
+        return expression.over_time(values, times, is_axis=is_axis, after_end=after_end)
+    if run.horizon <= 1:
+        places = series.get(axis) if axis and len(series.get(axis, ())) == len(values) else None
+        return expression.evaluate(values, places, after_end=after_end)
+
+    n_places = max(1, length_of(run, series) + run.first_step)
+    values = np.concatenate([values[:n_places], np.full(max(0, n_places - len(values)), np.nan)])
+    planned_end = None if run.horizon == OPEN else run.horizon - 1 + run.first_step
+    return expression.evaluate(values, after_end=after_end, planned_end=planned_end)
 
 
-def _is_empty_window(run: RunRecord, expression: Expression, length: int) -> bool:
-    """Return whether a window such as `[100:]` has no step, in a run without a planned length."""
-    start, stop = expression.window or (None, None)
-    is_slice = run.horizon == 1 or (run.horizon == OPEN and (stop is None or stop < 0))
-    return is_slice and not range(length)[start:stop]
-
-
-def _reach(expression: Expression, length: int) -> int:
-    """Return the horizon of an expression in an open run: its own end, or the last step that is named."""
-    start, stop = expression.window or (0, 0)
-    if min(start or 0, stop or 0) < 0:
-        return length
-    return max(length, (start or 0) + 1, stop or 0)
+def _is_list(run: RunRecord, series: str) -> bool:
+    return any(series in group.series for group in list_groups(run.details))
 
 
 def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:

@@ -64,7 +64,7 @@ def change_steps(runs: Sequence[RunRecord]) -> list[int]:
 
 def first_change(runs: Sequence[RunRecord]) -> int:
     """Return the first step that an answer covers. Without interventions, that is 0."""
-    return next(iter(change_steps(runs)), 0)
+    return next((step + max(run.first_step for run in runs) for step in change_steps(runs)), 0)
 
 
 def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:

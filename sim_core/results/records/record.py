@@ -154,6 +154,11 @@ class RunRecord:
         return OPEN if self.horizon == OPEN else self.steps
 
     @property
+    def first_step(self) -> int:
+        """The number of the ledger's first step. It is 1 if step 0 stands for the initial state."""
+        return int(self.details.get("first_step", 0))
+
+    @property
     def variables(self) -> Mapping[str, Any]:
         """The values of the swept keys that the model does not receive."""
         return self.origin.coordinates.variables if self.origin.coordinates else {}

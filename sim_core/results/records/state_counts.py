@@ -190,6 +190,7 @@ def with_zero_counts(series: Series, details: Mapping[str, Any]) -> Series:
     for counter in details.get(COUNTERS, {}).values():
         if counter["steps"]:
             steps = np.concatenate([np.arange(*step_range) for step_range in counter["steps"]])
+            steps += details.get("first_step", 0)
             completed.update(
                 {name: _with_zeros(completed.get(name), steps) for name in counter["names"]}
             )

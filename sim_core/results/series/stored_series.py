@@ -72,7 +72,8 @@ def series_of(
                 for _, rows in table[table["step"] < table["run"].map(horizons)].groupby("run")
             }
         for record in part:
-            series = with_zero_counts(series_by_run.get(record.number, {}), record.details)
+            series = _from_step_0(series_by_run.get(record.number, {}), record)
+            series = with_zero_counts(series, record.details)
             selected = {
                 name: values
                 for name, values in series.items()
@@ -84,6 +85,17 @@ def series_of(
 
                 selected |= series_in_tables(ledger.workspace, record, names)
             yield record, selected
+
+
+def _from_step_0(series: Series, run: RunRecord) -> Series:
+    """Return a run's series with its initial state, which the ledger keeps apart from the steps."""
+    if not run.first_step:
+        return series
+    initial = run.details.get("initial_state", {})
+    return {
+        name: np.concatenate([[initial.get(name, np.nan)], series.get(name, ())])
+        for name in sorted({*series, *initial})
+    }
 
 
 def stored_series(
@@ -114,7 +126,8 @@ def length_of(record: RunRecord, series: Series) -> int:
     if knows_length(record):
         return min(int(record.details[LENGTH]), record.horizon)
     defined = [np.flatnonzero(~np.isnan(values)) for values in series.values()]
-    return max((int(steps[-1]) + 1 for steps in defined if len(steps)), default=record.steps)
+    lengths = (int(steps[-1]) + 1 - record.first_step for steps in defined if len(steps))
+    return max(lengths, default=record.steps)
 
 
 def knows_length(record: RunRecord) -> bool:

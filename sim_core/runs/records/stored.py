@@ -5,15 +5,18 @@ This module is quick to import.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple
 
+from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.text.escaping import for_file
 
 TABLES = "tables"
 """The key of the tables in a run's details, and their folder among the files of a run or an experiment."""
 ARRAYS = "arrays"
 """The key of the arrays in a run's details, and their folder among its files."""
+LISTS = "list_groups"
+"""The key of the `ListGroup`s in a run's details."""
 EMPTY = "empty_tables"
 """The key under which the details name the tables without columns. These have no file."""
 EMPTY_LISTS = "empty_lists"
@@ -36,6 +39,25 @@ FINAL_AGENTS = "final_agents"
 """A run has this table if its final metrics are later than its last collection."""
 OF_THE_RUN = ("run_id", "label", "replicate", "model_seed")
 """Columns that quorumlab adds. If a table already has such a column, that column gets a prefix."""
+
+
+class ListGroup(NamedTuple):
+    """Equally long lists that a call has returned side by side, such as the columns of a table."""
+
+    series: Sequence[str]
+    """Their stored names."""
+    length: int
+    clocks: Sequence[str] = ()
+    """Those of the series that could be the clock of the others."""
+    is_ordered: bool = False
+    """Whether the items follow each other in time even without a clock, as printed lines do."""
+    table: str | None = None
+    index_series: str | None = None
+    """For a series of pandas, the stored name of its numeric index."""
+    strings: Sequence[str] = ()
+    """The table's columns of strings that vary."""
+    cells: Sequence[str] | None = None
+    """The metrics that are cells of the table, if its first column has a few distinct labels."""
 
 
 class Description(NamedTuple):
@@ -83,6 +105,22 @@ def is_in_empty_list(details: Mapping[str, Any], series: str) -> bool:
     [True, False]
     """
     return any(not name or series.startswith(f"{name}.") for name in details.get(EMPTY_LISTS, ()))
+
+
+def is_in_empty(details: Mapping[str, Any], name: str) -> bool:
+    """Return whether a name is that of an empty container of a run, or would be part of one.
+
+    >>> [is_in_empty({"empty": ["claims"]}, name) for name in ("claims", "claims.cost", "cost")]
+    [True, True, False]
+    """
+    name = own_name(name)
+    empty = (*details.get("empty", ()), *details.get(EMPTY_LISTS, ()))
+    return any(not each or f"{name}.".startswith(f"{each}.") for each in empty)
+
+
+def list_groups(details: Mapping[str, Any]) -> list[ListGroup]:
+    """Return the lists in the details of a run that was one call."""
+    return [ListGroup(**fields) for fields in details.get(LISTS, ())]
 
 
 def table_columns(details_of_runs: Iterable[Mapping[str, Any]]) -> set[str]:

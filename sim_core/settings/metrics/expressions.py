@@ -5,21 +5,18 @@ and a *condition*, as in `first(ill>100)`. A `Threshold` compares the finished n
 `max(ill)>100`, and gives 1 or 0. These few forms are parsed by patterns and not as Python, because
 the name of a series may contain spaces, brackets or operators.
 
-A run can stop before its *horizon*, which is the number of steps that was planned. Without a window,
-an expression covers the steps that the run has taken. A window names the same steps for all runs, so
-a run that has stopped counts with its final value there. This run stops after three of five steps:
+Windows and the results of `argmax` and `first` are places on the series' *axis*: its steps, or the times of
+its clock. A window includes its start and not its stop, and a negative number counts back from the end.
 
->>> dead = [0, 1, 5]
->>> [parse_expression(text).evaluate(dead, horizon=5) for text in ("mean(dead)", "mean(dead[0:])")]
-[2.0, 3.2]
+An expression covers only what a run has recorded, unless the study says what holds `after_end`. This run
+has stopped after three of five steps:
 
-A list that a function returns has no horizon, and its items may be events. Its window is a slice:
+>>> window = parse_expression("sum(dead[1:5])")
+>>> [window.evaluate([0, 1, 5], after_end=rule) for rule in (None, "last")]
+[6.0, 16.0]
 
->>> [parse_expression(text).evaluate(dead) for text in ("mean(dead[0:5])", "mean(dead[3:])")]
-[2.0, None]
-
-`missing(NAME)` is the only expression that outcomes needed. All others are undefined for a run
-without a value, so none could count such runs.
+`missing(NAME)`, `fill(NAME, 0)` and `observed(NAME)` are about runs without a value. Like thresholds, they
+apply to a finished number.
 """
 
 from __future__ import annotations
@@ -52,6 +49,10 @@ AT = "at"
 """The function of `NAME[STEP]`."""
 MISSING = "missing"
 """`missing(NAME)` is 1 for a run without a finite value of a metric or expression, and else 0."""
+FILL = "fill"
+"""`fill(NAME, 0)` is 0 for a run without a value, and else that value."""
+OBSERVED = "observed"
+"""`observed(NAME)` is the same value, but its mean may leave out the runs without one."""
 MAX_STEP = 10**8 - 1
 """The largest number in a window."""
 OPERATORS: dict[str, np.ufunc] = {
@@ -65,9 +66,12 @@ OPERATORS: dict[str, np.ufunc] = {
 NUMBER = r"[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?"
 ANY_FUNCTION = "|".join([*FUNCTIONS, PERCENTILE])
 CALL = re.compile(rf"({ANY_FUNCTION})\((.+)\)", re.DOTALL)
-AT_STEP = re.compile(r"(.+)\[ *(-?\d{1,8}) *\]", re.DOTALL)
+PLACE = r"-?\d{1,8}(?:\.\d+)?"
+AT_STEP = re.compile(rf"(.+)\[ *({PLACE}) *\]", re.DOTALL)
 CONDITION = re.compile(rf"(.+?)({'|'.join(OPERATORS)}) *({NUMBER}) *", re.DOTALL)
-WINDOW = re.compile(r"(.+)\[ *(-?\d{1,8})? *: *(-?\d{1,8})? *\] *", re.DOTALL)
+WINDOW = re.compile(rf"(.+)\[ *({PLACE})? *: *({PLACE})? *\] *", re.DOTALL)
+OF_MISSING = re.compile(rf"({MISSING}|{OBSERVED})\((.+)\)", re.DOTALL)
+FILLED = re.compile(rf"{FILL}\((.+), *({NUMBER}) *\)", re.DOTALL)
 OVER = re.compile(r"(.+), *over *= *(.+?) *", re.DOTALL)
 IN_GROUP = re.compile(r"(.+?)\[([^][=]+)=(.*)\]", re.DOTALL)
 """A metric of those rows of a table that have a value in a column: `money.mean[side=east]`."""
@@ -83,8 +87,8 @@ class Expression:
 
     function: str
     series: str
-    window: tuple[int | None, int | None] | None = None
-    """First step, and the step after the last. Negative numbers count from the horizon."""
+    window: tuple[float | None, float | None] | None = None
+    """The start and the stop on the axis."""
     condition: tuple[str, float] | None = None
     """Operator and number."""
     clock: str | None = None
@@ -92,82 +96,125 @@ class Expression:
 
     @property
     def is_step(self) -> bool:
-        """Whether the result is the number of a step."""
+        """Whether the result is a place on the axis."""
         is_search = self.condition is not None and self.function in ("first", "last")
         return is_search or self.function in OF_STEPS
 
     def evaluate(
-        self, values: ArrayLike, *, steps: ArrayLike | None = None, horizon: int | None = None
+        self,
+        values: ArrayLike,
+        axis: ArrayLike | None = None,
+        *,
+        after_end: str | None = None,
+        planned_end: float | None = None,
     ) -> float | None:
         """Return the value for one run, or None if it is undefined.
 
         Args:
-            values: The series `[n]` until the run stopped. Steps with NaN are left out.
-            steps: Their ascending numbers `[n]`; by default 0, 1, 2 and so on.
-            horizon: The step after the last of a run that does not stop early, if there is one.
+            values: The series `[n]` until the run ended. Places with NaN are left out.
+            axis: The step or time of each value; by default 0, 1, 2 and so on.
+            after_end: With "last" or "zero", a window goes on after the run's end.
+            planned_end: The last step of a run that does not stop early, if there is one. A window
+                goes on no further.
 
-        >>> parse_expression("first(ill>1)").evaluate([1, 2, 3, 0])
-        1.0
-        >>> parse_expression("mean(dead[1:])").evaluate([0, 1, 5], horizon=5)
+        >>> parse_expression("first(ill>1)").evaluate([1, 2, 3, 0], [0, 7, 14, 21])
+        7.0
+        >>> parse_expression("mean(dead[1:])").evaluate([0, 1, 5], after_end="last", planned_end=4)
         4.0
         """
         series = np.asarray(values, dtype=np.float64)
-        at = np.arange(len(series)) if steps is None else np.asarray(steps)
+        at = np.arange(len(series)) if axis is None else np.asarray(axis)
         is_defined = ~np.isnan(series)
         if not is_defined.any():
             return None
-        length = int(at[-1]) + 1
-        if self.function == AT:
-            step, stop = self._bounds(length, horizon)
-            if stop <= 0:  # it counts back to before the first step
-                return None
-            found = (
-                series[is_defined][-1:] if length <= step < (horizon or 0) else series[at == step]
-            )
-            return float(found[0]) if len(found) and not np.isnan(found[0]) else None
+        end = float(at[-1])
         series = series[is_defined]
         at = at[is_defined]
-        counts = np.ones(len(series))
-        if self.window is not None:
-            start, stop = self._bounds(length, horizon)
-            later, n_times = _ends(_later_steps(at, max(length, start), stop))
-            is_inside = (start <= at) & (at < stop)
-            series = np.concatenate([series[is_inside], np.full(len(later), series[-1])])
-            counts = np.concatenate([counts[is_inside], n_times])
-            at = np.concatenate([at[is_inside], later])
-        return self._reduce(series, at, counts)
+        if self.window is None:
+            return self._reduce(series, at, np.ones(len(series)))
 
-    def over_time(self, values: Floats, times: Floats) -> float | None:
+        held = _value_after_end(series, after_end)
+        start, stop = self._bounds(end if held is None or planned_end is None else planned_end)
+        if planned_end is not None:
+            stop = min(stop, planned_end + 1)
+        if self.function == AT and (self.window[0] or 0) >= 0:
+            found = series[np.isclose(at, start, rtol=1e-12, atol=0)]
+            return float(found[-1]) if len(found) else held if end < start < stop else None
+        is_inside = (start <= at) & (at < stop)
+        later, counts = ([], []) if held is None else self._later_places(at, end, start, stop)
+        return self._reduce(
+            np.r_[series[is_inside], [held] * len(later)].astype(np.float64),
+            np.r_[at[is_inside], later],
+            np.r_[np.ones(is_inside.sum()), counts],
+        )
+
+    def over_time(
+        self, values: Floats, times: Floats, *, is_axis: bool, after_end: str | None = None
+    ) -> float | None:
         """Return the mean of a series in which each value holds until the next time, or else None.
 
-        >>> mean = parse_expression("mean(present, over=time)")
-        >>> mean.over_time(np.array([0.0, 4.0, 9.0]), np.array([0.0, 3.0, 4.0]))
+        If the times are the series' axis, a window is in their units. Otherwise it counts steps.
+
+        >>> log = np.array([0.0, 4.0, 9.0]), np.array([0.0, 3.0, 4.0])
+        >>> parse_expression("mean(present, over=time)").over_time(*log, is_axis=True)
         1.0
+        >>> parse_expression("mean(present[2:], over=time)").over_time(*log, is_axis=True)
+        2.0
         """
-        if len(values) != len(times):
+        if len(values) != len(times) or not len(times):
             return None
-        rows = slice(*(self.window or (None,)))
-        is_defined = ~np.isnan(values[rows]) & ~np.isnan(times[rows])
-        durations = np.diff(times[rows][is_defined])
-        if not durations.sum() > 0 or (durations < 0).any():
+        start, stop = self._bounds(float(times[-1]) if is_axis else len(times) - 1)
+        steps = np.arange(len(times))
+        is_kept = (
+            ~np.isnan(values) & ~np.isnan(times) & (is_axis | (start <= steps) & (steps < stop))
+        )
+        values = values[is_kept]
+        times = times[is_kept]
+        if not len(times) or (np.diff(times) < 0).any():
             return None
-        held = values[rows][is_defined][:-1]
-        return self._reduce(held, np.arange(len(held)), durations)
+        if is_axis:
+            held = _value_after_end(values, after_end)
+            if held is not None and times[-1] < stop < math.inf:
+                values = np.r_[values[:-1], held, held]
+                times = np.r_[times, stop]
+            times = times.clip(start, stop)
+        durations = np.diff(times)
+        lasts = durations > 0
+        return self._reduce(values[:-1][lasts], times[:-1][lasts], durations[lasts])
 
-    def carries_forward(self, length: int, horizon: int | None = None) -> bool:
-        """Return whether the window uses the final state of a run for steps after it stopped."""
-        if self.window is None:
-            return False
-        start, stop = self._bounds(length, horizon)
-        return stop > max(start, length)
+    def _bounds(self, end: float) -> tuple[float, float]:
+        """Return the window's start and stop on an axis whose last place is `end`."""
 
-    def _bounds(self, length: int, horizon: int | None) -> tuple[int, int]:
+        def place(bound: float | None, default: float) -> float:
+            if bound is None:
+                return default
+            return math.nextafter(end + bound, math.inf) if bound < 0 else bound
+
         start, stop = self.window or (None, None)
-        end = max(length, horizon or 0)
-        first = max(0, end + start) if start and start < 0 else start or 0
-        if stop is None:
-            return first, end
-        return first, end + stop if stop < 0 else min(stop, end)
+        return place(start, -math.inf), place(stop, math.inf)
+
+    def _later_places(
+        self, at: NDArray[Any], end: float, start: float, stop: float
+    ) -> tuple[list[float], list[float]]:
+        """Return the window's first and last place after a run's end, and how many each stands for.
+
+        The series goes on at its usual interval. A window may have millions of such places.
+        """
+        if stop == math.inf:  # no sum covers a window without an end, but its start has a value
+            return ([start], [1]) if start > end and self.function != "sum" else ([], [])
+        last = float(at[-1])
+        interval = float(np.median(np.diff(at))) if len(at) > 1 else 1.0
+        if interval <= 0:
+            return [], []
+        first = math.floor((end - last) / interval) + 1
+        first = max(first, math.ceil((max(start, last) - last) / interval))
+        n_places = math.ceil((stop - last) / interval) - first
+        places = [last + interval * first, last + interval * (first + n_places - 1)]
+        return (
+            (places, [n_places - 1, 1])
+            if n_places > 1
+            else (places[: max(0, n_places)], [1] * n_places)
+        )
 
     def _reduce(self, series: Floats, at: NDArray[Any], counts: Floats) -> float | None:
         """Apply the function to values at steps, each of which stands for `counts` equal ones."""
@@ -178,7 +225,9 @@ class Expression:
                 return None
             series = at[holds] if self.function in ("first", "last") else holds.astype(np.float64)
         if not len(series):
-            return None
+            return 0.0 if self.function == "sum" else None
+        if self.function == AT:
+            return float(series[-1])
         if self.function in OF_STEPS:
             return float(at[OF_STEPS[self.function](series)])
         with np.errstate(over="ignore", invalid="ignore"):  # infinities are values
@@ -225,40 +274,30 @@ def _standard_deviation(series: Floats, counts: Floats) -> float:
     return math.sqrt(np.sum(deviations**2 * counts) / (n - 1))
 
 
-def _later_steps(at: NDArray[Any], start: int, stop: int) -> range:
-    """Return the steps from `start` to `stop - 1` at which a series would have been recorded."""
-    if start >= stop:  # the usual case, in which the run has not stopped early
-        return range(0)
-    every = max(1, int(np.median(np.diff(at)))) if len(at) > 1 else 1
-    return range(start + (int(at[-1]) - start) % every, stop, every)
-
-
-def _ends(steps: range) -> tuple[list[int], list[int]]:
-    """Return the first and last step, and how many each stands for. A window may have millions.
-
-    >>> _ends(range(10, 100, 10))
-    ([10, 90], [8, 1])
-    """
-    if len(steps) < 2:
-        return list(steps), [1] * len(steps)
-    return [steps[0], steps[-1]], [len(steps) - 1, 1]
+def _value_after_end(series: Floats, after_end: str | None) -> float | None:
+    return {"last": float(series[-1]), "zero": 0.0}.get(after_end or "")
 
 
 class Threshold(NamedTuple):
-    """Whether a metric of a run passes a number, or is `MISSING`: 1 if so, and 0 if not."""
+    """A function of one metric of a run: a comparison with a number, `MISSING`, `FILL` or `OBSERVED`."""
 
     metric: str
     """A name or an expression."""
     operator: str
     number: float
 
+    @property
+    def is_event(self) -> bool:
+        """Whether the result is 1 or 0, and not the metric's own value."""
+        return self.operator not in (FILL, OBSERVED)
+
     def evaluate(self, value: float | None) -> float | None:
         """Return the value for a run, given that of its metric."""
         if self.operator == MISSING:
             return float(value is None or not math.isfinite(value))
         if value is None or math.isnan(value):
-            return None
-        return float(OPERATORS[self.operator](value, self.number))
+            return self.number if self.operator == FILL else None
+        return float(OPERATORS[self.operator](value, self.number)) if self.is_event else value
 
 
 def parse_threshold(text: str) -> Threshold | None:
@@ -267,10 +306,17 @@ def parse_threshold(text: str) -> Threshold | None:
     >>> parse_threshold("max(ill) > 200"), parse_threshold("sum(ill>200)")
     (Threshold(metric='max(ill)', operator='>', number=200.0), None)
     """
-    if lacking := re.fullmatch(rf"{MISSING}\((.+)\)", text, re.DOTALL):
-        return Threshold(_name(lacking[1]), MISSING, math.nan)
+    if (call := OF_MISSING.fullmatch(text)) and _is_balanced(call[2]):
+        return Threshold(_name(call[2]), call[1], math.nan)
+    if (call := FILLED.fullmatch(text)) and _is_balanced(call[1]):
+        return Threshold(_name(call[1]), FILL, float(call[2]))
     found = CONDITION.fullmatch(text)
     return Threshold(_name(found[1]), found[2], float(found[3])) if found else None
+
+
+def _is_balanced(text: str) -> bool:
+    """Return False for the middle of `fill(a, 0) + fill(b, 0)`, which closes the first call."""
+    return min(accumulate((sign == "(") - (sign == ")") for sign in text)) >= 0
 
 
 def in_group(metric: str, column: str, value: str) -> str:
@@ -286,7 +332,7 @@ def is_malformed(text: str) -> bool:
     """
     threshold = parse_threshold(text)
     if threshold is not None:
-        text = threshold.metric
+        return is_malformed(threshold.metric)
     grouped = IN_GROUP.fullmatch(text)
     if grouped is not None:
         text = grouped[1]
@@ -313,7 +359,7 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
     if call is None:
         if (found := AT_STEP.fullmatch(text.strip())) is None:
             return None
-        step = int(found[2])
+        step = _place(found[2])
         return Expression(AT, _name(found[1]), (step, step + 1 or None))
     function, name = call.groups()
     window = None
@@ -329,11 +375,15 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
         name = found[1]
         condition = (found[2], float(found[3]))
     if not is_name(name) and (found := WINDOW.fullmatch(name)):
-        start, stop = (None if part is None else int(part) for part in found.group(2, 3))
+        start, stop = (None if part is None else _place(part) for part in found.group(2, 3))
         name = found[1]
         window = (start, stop)
     name = name if name in known else _name(name)
     return Expression(function, name, window, condition, clock and _name(clock))
+
+
+def _place(text: str) -> float:
+    return float(text) if "." in text else int(text)
 
 
 def _name(text: str) -> str:

@@ -13,14 +13,25 @@ from pydantic import TypeAdapter
 from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError, parse_formula
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
 from quorumlab.sim_core.settings.metrics.expressions import (
+    FILL,
     IN_GROUP,
     LENGTH,
+    MISSING,
+    OBSERVED,
     Expression,
     is_malformed,
     parse_expression,
     parse_threshold,
 )
-from quorumlab.sim_core.settings.metrics.names import COST, PREFIX, RESERVED, RESOURCES, STEP
+from quorumlab.sim_core.settings.metrics.names import (
+    COST,
+    PREFIX,
+    RESERVED,
+    RESOURCES,
+    STEP,
+    own_name,
+)
+from quorumlab.sim_core.settings.metrics.of_figures import operands_in
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome, Statistic
 
 MAX_SHOWN = 10
@@ -103,6 +114,12 @@ class Meanings:
     """Whether a metric `length` would be the model's own, and not the steps that quorumlab counts."""
     columns: frozenset[str] = frozenset()
     """The series whose values are the rows of a table of conditions, and not steps in time."""
+    lists: frozenset[str] = frozenset()
+    """The series without a value under their bare name, since their order may mean nothing."""
+    axes: Mapping[str, str] = field(default_factory=dict)
+    """For a returned series, the stored name of its clock or index. Other series count steps."""
+    after_end: str | Mapping[str, str] | None = None
+    """The setting `after_end`."""
     figures: Mapping[str, tuple[Drawing, ...]] = field(default_factory=dict)
     """How the study's figures show each of their `y`."""
     drawn: Mapping[str, tuple[Drawing, ...]] = field(default_factory=dict)
@@ -126,6 +143,29 @@ class Meanings:
         is_share = meaning.is_share or outcome.statistic == Statistic.SHARE
         return meaning._replace(title=title, axis=axis, is_share=is_share)
 
+    def clock_of(self, series: str) -> str | None:
+        """Return the stored name of a returned series' clock. An index that is no time does not count."""
+        return None if series in self.lists else self.axes.get(series)
+
+    def after_end_of(self, series: str) -> str | None:
+        """Return what the study says about a series after the end of a run, if anything."""
+        if isinstance(self.after_end, Mapping):
+            return self.after_end.get(own_name(series))
+        return self.after_end
+
+    def skips_missing(self, name: str) -> bool:
+        """Return whether the mean of a metric may leave out the runs that have no value.
+
+        >>> meanings = Meanings(defined={"days": Definition("observed(wait) / 24")})
+        >>> [meanings.skips_missing(name) for name in ("days", "observed(wait)>2", "wait")]
+        [True, True, False]
+        """
+        text = self.defined[name].formula if name in self.defined else name
+        threshold = parse_threshold(text)
+        if threshold is not None and threshold.operator in (OBSERVED, FILL, MISSING):
+            return threshold.operator == OBSERVED
+        return any(self.skips_missing(each) for each in operands_in(text) if each != name)
+
     def _of(self, name: str) -> Metric:
         if name == COST and self.has_cost:
             return Metric(Direction.LOWER)
@@ -142,6 +182,8 @@ class Meanings:
     def _of_formula(self, text: str) -> Metric:
         """Return what an outcome inherits. Arithmetic may turn the direction and change the unit."""
         threshold = parse_threshold(text)
+        if threshold is not None and not threshold.is_event:
+            return self._of_formula(threshold.metric)
         try:
             operand = parse_formula(threshold.metric if threshold else text).only_operand
         except FormulaError:  # the comparison is inside parentheses
@@ -160,6 +202,8 @@ class Meanings:
         if (grouped := IN_GROUP.fullmatch(name)) is not None:
             return self.of(grouped[1])._replace(phrase="", title="", axis="", is_main=False)
         threshold = parse_threshold(name)
+        if threshold is not None and not threshold.is_event:
+            return self._of(threshold.metric)._replace(is_main=False)
         if threshold is not None:
             better = self.of(threshold.metric).better
             turned = {Direction.HIGHER: Direction.LOWER, Direction.LOWER: Direction.HIGHER}
@@ -295,6 +339,9 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
         is_described_by_user=any(each.is_described_by_user for each in distinct),
         titles={key: title for each in reversed(distinct) for key, title in each.titles.items()},
         columns=frozenset().union(*(each.columns for each in distinct)),
+        lists=frozenset().union(*(each.lists for each in distinct)),
+        axes={name: axis for each in reversed(distinct) for name, axis in each.axes.items()},
+        after_end=next((each.after_end for each in distinct), None),
         figures=next((each.figures for each in distinct), {}),
         drawn=chosen.drawn,
     )

@@ -413,6 +413,10 @@ class ExternalRun(SeparateProcess):
             details["changed"] = done["changed"]
         if (length := done.get("length", done.get("step"))) is not None:
             details["length"] = length
+            if "length" in done or self._settings.simulation.steps > 1:
+                details["first_step"] = 1
+        if initial := done.get("initial_state"):
+            details["initial_state"] = {stored_name(name): value for name, value in initial.items()}
         # A repeat would append to the user's file a second time.
         if self._check is not None and not self._folder.appended_in_place(opened):
             with writing_again(self._loaded.checkout, opened):
