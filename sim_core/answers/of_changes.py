@@ -279,7 +279,7 @@ def _where(group: Sequence[Comparison], n_points: int, names: Names) -> str:
 
 
 def on_losses(regression: Regression, names: Names = PLAIN) -> list[str]:
-    """Return a sentence on each result that is worse, or has no value any more. A metric's largest loss comes first."""
+    """Return a sentence on each result that is worse, or has no mean any more. A metric's largest loss comes first."""
     ranked = sorted(regression.losses, key=lambda c: (regression.place_of(c.metric), -loss_of(c)))
     losses = [sentence_of(loss, names) for loss in ranked]
     return [*losses, *_on_lost_values(regression, names)]
@@ -287,7 +287,7 @@ def on_losses(regression: Regression, names: Names = PLAIN) -> list[str]:
 
 def _on_lost_values(regression: Regression, names: Names) -> list[str]:
     return [
-        f"{names.mention(label)} has no finite value of {metric} any more"
+        f"{names.mention(label)} has no finite mean of {metric} any more"
         for label, metric in regression.lost
     ]
 

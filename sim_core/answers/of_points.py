@@ -45,8 +45,14 @@ from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.means.intervals import Interval
+from quorumlab.sim_core.results.means.survivors import on_lost_runs, on_missing_values
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, records_where
+from quorumlab.sim_core.results.records.record import (
+    RunRecord,
+    meanings_of,
+    metric_names,
+    records_where,
+)
 from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.settings.experiment import TimeConfig
 
@@ -140,6 +146,7 @@ def findings_of_points(
     if report is not None:
         answer = _with_settings(answer_of(report, MAX_STATEMENTS, Names(points)), points)
         answer = replace(answer, notes=(*answer.notes, *meanings.notes))
+        answer = _with_withheld_means(answer, report, records)
     if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
         glance = glance_at_view(leading_view(report, sweep), {p.label: p.intervals for p in points})
     layout = sweep.layout if sweep else layout_of(points)
@@ -179,6 +186,19 @@ def findings_of_points(
         else None,
         views=views if layout.factors and any(record.metrics for record in records) else None,
     )
+
+
+def _with_withheld_means(answer: Answer, report: Report, records: Sequence[RunRecord]) -> Answer:
+    """Add why means are missing. That comes first if it concerns the first outcome."""
+    outcomes = [name for name, column in report.outcomes.columns.items() if column.is_told]
+    in_table = meanings_of(records).main(metric_names(records))
+    statements = list(answer.statements)
+    for doubt in on_missing_values(records, [*outcomes, *in_table]):
+        place = 0 if doubt.subjects[0] in outcomes[:1] else len(statements)
+        statements.insert(place, Statement(str(doubt).removesuffix(".")))
+    if not report.is_sweep:  # a sweep describes these points by their factors
+        statements += [Statement(str(doubt).removesuffix(".")) for doubt in on_lost_runs(records)]
+    return replace(answer, statements=tuple(statements))
 
 
 def _with_settings(answer: Answer, points: Sequence[PointResult]) -> Answer:

@@ -11,7 +11,6 @@ from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.results.means.intervals import (
-    in_words,
     mean_cell,
     means_title,
     shown_metrics,
@@ -50,7 +49,11 @@ def main_means(results: ExperimentResults) -> list[ReportTable]:
     columns: list[TableColumn[Any]] = [
         TableColumn("point", results.labels, lambda label: f"{label} (n={n_runs[label]})"),
         *(
-            TableColumn(results.meanings.heading(metric), points, partial(mean_cell, metric=metric))
+            TableColumn(
+                results.meanings.heading(metric),
+                [point.get(metric) for point in points],
+                partial(mean_cell, with_count=results.meanings.skips_missing(metric)),
+            )
             for metric in metrics
         ),
     ]
@@ -73,7 +76,7 @@ def means_of(points: Sequence[PointResult], meanings: Meanings, names: Names) ->
         TableColumn(
             names.result(metric, meanings.heading(metric)),
             [point.get(metric) for point in intervals[:MAX_ROWS]],
-            in_words,
+            partial(mean_cell, with_count=meanings.skips_missing(metric)),
         )
         for metric in metrics
     ]

@@ -1,4 +1,4 @@
-"""Reasons to doubt a verdict that its p-value does not show: missing runs and shared work.
+"""Reasons to doubt a verdict that its p-value does not show: infinite runs and shared work.
 
 Every verdict could be wrong, and a caution on every verdict would soon be ignored. A claim
 therefore gets a `Caution` only if the runs show something that could overturn it.
@@ -7,7 +7,7 @@ A check gets the claim as `Evidence`. Without a `margin`, the claim is that the 
 With a `margin`, the claim is that the difference is smaller than the margin.
 
     what was seen                               checked by
-    runs without a finite value                 `missing_runs`, `could_be_turned`
+    runs without a finite value                 `Column.missing_runs`, `could_be_turned`
     unpaired runs that reverse the order        `against_pairs`
     times that are not those of one run         `resource_cautions`, `are_timed_apart`
     runs that end before the others             `early_ends.py`
@@ -15,24 +15,19 @@ With a `margin`, the claim is that the difference is smaller than the margin.
 
 `Column` runs most of these checks, and `judging.py` acts on them. `could_be_turned` and `early_ends`
 withdraw a verdict. The other checks only add a caution to it.
-
-For example, a point gives about 12 and its baseline about 10, but one of its ten runs has failed.
-`could_be_turned` gives that run the lowest and then the highest value seen, say 9 and 13. The point
-is higher both times, so the verdict stands, with the caution that 1 of 10 runs has no value.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import numpy as np
 
 from quorumlab.sim_core.inference.caution_kinds import (
     Caution,
     Circumstance,
-    MissingRuns,
     ReversedOrder,
     SharedRuns,
 )
@@ -42,18 +37,12 @@ from quorumlab.sim_core.inference.differences import (
 )
 from quorumlab.sim_core.inference.pairing import Key, Observations, RunValues, sample
 from quorumlab.sim_core.model_interface.registry import point_names
-from quorumlab.sim_core.results.events import (
-    RARE,
-    Values,
-)
 from quorumlab.sim_core.results.means.measurements import (
     PEAK,
     resources_behind,
 )
 from quorumlab.sim_core.results.records.record import RunRecord
 
-MANY_MISSING = 0.2
-"""If this share of runs is missing, every finding is withdrawn, regardless of the other runs."""
 FEW_TIMED_APART = 0.1
 """Up to this share of runs may come from other commands without a caution, as after a retry."""
 
@@ -109,58 +98,22 @@ class Evidence:
         return min(self.found.n, self.found.n_baseline)
 
 
-def missing_runs(evidence: Evidence) -> Caution | None:
-    """Count the runs without a finite value, if there are any."""
-    sides = (evidence.sample.all_values, evidence.sample.all_baseline)
-    if all(np.isfinite(side).all() for side in sides):
-        return None
-    most_missing_first = sorted(
-        zip(evidence.labels, sides, strict=True),
-        key=lambda labelled: np.isfinite(labelled[1]).mean(),
-    )
-    (label, side), (other, others) = most_missing_first
-    has_infinity = bool(np.isinf(np.concatenate(sides)).any())
-    return replace(lacking(label, side), has_infinity=has_infinity, of_other=lacking(other, others))
-
-
-def lacking(label: str, values: Values) -> MissingRuns:
-    """Count the runs of a point that have no finite value."""
-    n_missing = int((~np.isfinite(values)).sum())
-    return MissingRuns(label, n_missing, len(values), bool(np.isinf(values).any()))
-
-
 def could_be_turned(evidence: Evidence) -> bool:
-    """Return whether the missing runs could overturn the claim.
+    """Return whether the infinite runs, which no test can use, contradict the claim.
 
-    They could if they are many, or if the claim fails when they get the most extreme values seen.
-    Pairs in which neither run has a value favour neither point.
+    Pairs in which both runs have the same infinite value favour neither point.
     """
     observations = evidence.sample
-    margin = evidence.margin
     values = observations.all_values
     baseline = observations.all_baseline
     if observations.is_paired:
-        is_alike = (np.isnan(values) & np.isnan(baseline)) | (
-            np.isinf(values) & (values == baseline)
-        )
-        values = values[~is_alike]
-        baseline = baseline[~is_alike]
-    both = np.concatenate([values, baseline])
-    if np.isfinite(both).all():
+        differ = values != baseline
+        values = values[differ]
+        baseline = baseline[differ]
+    limits = [*values[np.isinf(values)].tolist(), *(-baseline[np.isinf(baseline)]).tolist()]
+    if not limits:
         return False
-    missing_share = max(np.isnan(values).mean(), np.isnan(baseline).mean())
-    if missing_share >= (MANY_MISSING if margin is None else RARE):
-        return True
-    seen = both[np.isfinite(both)]
-    with np.errstate(invalid="ignore", over="ignore"):  # infinity on both sides decides nothing
-        low, high = (
-            np.where(np.isnan(values), fill, values).mean()
-            - np.where(np.isnan(baseline), baseline_fill, baseline).mean()
-            for fill, baseline_fill in ((seen.min(), seen.max()), (seen.max(), seen.min()))
-        )
-    if margin is not None:
-        return not -margin <= low <= high <= margin
-    return not (low > 0 if (evidence.found.difference or 0) > 0 else high < 0)
+    return evidence.margin is not None or not sum(limits) * (evidence.found.difference or 0) > 0
 
 
 def against_pairs(evidence: Evidence) -> Caution | None:

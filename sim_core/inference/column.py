@@ -31,11 +31,11 @@ from quorumlab.sim_core.inference.caution_kinds import (
     Caution,
     Cautions,
     Circumstance,
+    MissingRuns,
     MissingSeeds,
     ReadLate,
 )
 from quorumlab.sim_core.inference.cautions import (
-    MANY_MISSING,
     Evidence,
     against_pairs,
     are_timed_apart,
@@ -61,8 +61,11 @@ class Column:
     metric: str
     meaning: Metric
     points: Mapping[str, RunValues]
+    """The values that claims may rest on. A point without a mean has none."""
     alpha: float
     outcome: Outcome
+    withheld: Mapping[str, RunValues] = field(default_factory=dict)
+    """The runs of the points that have no mean (`survivors.py`)."""
     is_binary: bool = False
     has_chance: bool = False
     """Whether the replicates differ in anything, which shows that the seed has an effect."""
@@ -109,15 +112,33 @@ class Column:
         return {label: values for label, values in finite.items() if len(values)}
 
     @cached_property
-    def without_unknown_means(self) -> Column:
-        """The column without the values of points that have an infinite run, or many lost ones."""
-        unknown = {
-            label: RunValues(runs.places, np.full(len(runs), np.nan), runs.is_lost)
+    def without_infinite_means(self) -> Column:
+        """The column without the values of the points that have an infinite run."""
+        infinite = {
+            label: runs.without_values()
             for label, runs in self.points.items()
-            if label in self.finite
-            if np.isinf(runs.array).any() or runs.n_lost >= MANY_MISSING * len(runs)
+            if label in self.finite and np.isinf(runs.array).any()
         }
-        return replace(self, points={**self.points, **unknown}) if unknown else self
+        return replace(self, points={**self.points, **infinite}) if infinite else self
+
+    def runs_of(self, label: str) -> RunValues:
+        """Return the runs of a point with their values, even if it has no mean."""
+        return self.withheld.get(label, self.points[label])
+
+    def missing_at(self, label: str) -> MissingRuns:
+        """Count the runs of a point that have no finite value."""
+        values = self.runs_of(label).array
+        n_missing = int((~np.isfinite(values)).sum())
+        return MissingRuns(label, n_missing, len(values), bool(np.isinf(values).any()))
+
+    def missing_runs(self, label: str, other: str) -> Caution | None:
+        """Count the runs of two points that have no finite value, if there are any."""
+        most, fewest = sorted(
+            map(self.missing_at, (label, other)),
+            key=lambda missing: -missing.n_missing / max(1, missing.n_runs),
+        )
+        has_infinity = most.has_infinity or fewest.has_infinity
+        return replace(most, has_infinity=has_infinity, of_other=fewest) if most.n_missing else None
 
     @cached_property
     def is_last_step(self) -> bool:

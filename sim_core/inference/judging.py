@@ -1,11 +1,11 @@
 """Decide the verdict on a point and its baseline in one metric, and add its cautions.
 
-A p-value assumes that the runs are independent, and that the runs with a value represent all runs.
-Neither need be true. `judged` therefore first gets the verdict of the test (`verdicts.verdict_of`),
+A p-value assumes that the runs are independent, finite and equally long. That need not be true.
+`judged` therefore first gets the verdict of the test (`verdicts.verdict_of`),
 and then checks whether that verdict can stand:
 
 1. If all runs of a point share one measurement of time or memory, the verdict becomes `not tested`.
-2. If missing runs could overturn it (`cautions.could_be_turned`), or if the difference only comes
+2. If infinite runs contradict it (`cautions.could_be_turned`), or if the difference only comes
    from runs that end early (`early_ends.py`), it becomes `too many missing runs`.
 3. A verdict that stands gets the cautions of `Column.doubts`. They change no figure.
 4. `too few replicates` gets an estimate of the number of replicates needed.
@@ -18,10 +18,7 @@ For example, the baseline's mean is 100, so the smallest effect is 5. With ten p
     +8 ± 2                              higher
     +1 ± 2                              no difference shown
     +3 ± 6                              too few replicates
-    +8 ± 2, and two runs have failed    too many missing runs
-
-The last verdict is withdrawn because failures are rarely random: the failed runs may be exactly
-those in which the point does badly.
+    +8 ± 2, and a run has failed        undefined, since its point has no mean
 """
 
 from __future__ import annotations
@@ -29,7 +26,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from quorumlab.sim_core.inference.caution_kinds import Circumstance
-from quorumlab.sim_core.inference.cautions import Evidence, could_be_turned, missing_runs
+from quorumlab.sim_core.inference.cautions import Evidence, could_be_turned
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.question import Question
@@ -78,7 +75,7 @@ def judged(
     verdict = verdict_of(
         estimate, p, smallest_effect, meaning.better, question.alpha, is_fact=is_fact
     )
-    cautions = [missing_runs(evidence), *column.cautions_for(*evidence.labels)]
+    cautions = [column.missing_runs(*evidence.labels), *column.cautions_for(*evidence.labels)]
     if estimate.difference is not None and any(map(column.is_measured_once, evidence.labels)):
         verdict = Verdict.UNTESTED
         cautions.insert(0, Circumstance.MEASURED_ONCE)

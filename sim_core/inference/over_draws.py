@@ -20,7 +20,7 @@ from typing import Any
 
 import numpy as np
 
-from quorumlab.sim_core.inference.cautions import MANY_MISSING, Evidence, missing_runs
+from quorumlab.sim_core.inference.cautions import Evidence
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import SignificanceTest
@@ -47,6 +47,8 @@ from quorumlab.sim_core.settings.metrics.meanings import Direction
 FEWEST_FOR_A_VERDICT = 6
 """With fewer draws, all of them agree by chance too often."""
 MAX_INFLUENCES = 60
+MANY_INFINITE = 0.2
+"""From this share of draws that are not finite, the others do not stand for all."""
 
 
 @dataclass(frozen=True)
@@ -84,7 +86,10 @@ class Draws:
             spread = spread._replace(sd_inputs=sources[0], sd_chance=sources[1])
         estimate = replace(evidence.found, test=SignificanceTest.RANGE, p=None)
         verdict = _verdict(spread, estimate.difference or 0.0, estimate.n, least, column)
-        if estimate.n <= (1 - MANY_MISSING) * len(observations.all_values):
+        if (
+            np.isinf([observations.all_values, observations.all_baseline]).any(axis=0).mean()
+            >= MANY_INFINITE
+        ):
             verdict = Verdict.INCOMPLETE
         return Comparison(
             *evidence.labels,
@@ -98,7 +103,10 @@ class Draws:
             outcome=column.outcome,
             meaning=column.meaning,
             cautions=tuple(
-                filter(None, [missing_runs(evidence), *column.cautions_for(*evidence.labels)])
+                filter(
+                    None,
+                    [column.missing_runs(*evidence.labels), *column.cautions_for(*evidence.labels)],
+                )
             ),
             sample=observations,
             is_snapshot=column.is_snapshot,
@@ -165,7 +173,7 @@ class Draws:
         for column in columns:
             if column.meaning.better != Direction.NEITHER and len(column.finite) > 1:
                 keys, values = complete_draws([column], list(column.finite))
-                is_whole = len(keys) > (1 - MANY_MISSING) * len(self._drawn)
+                is_whole = len(keys) > (1 - MANY_INFINITE) * len(self._drawn)
                 # The missing draws may be exactly those in which another point would be the best.
                 if len(keys) >= FEWEST_DRAWS and is_whole:
                     yield self._inputs_of(keys).information(column.metric, column.sign * values[0])

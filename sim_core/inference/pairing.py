@@ -14,11 +14,11 @@ Points that have the same keys are always paired, even if pairing adds variance.
 by its result would bias the result.
 
 A run is *lost* if it has failed or is quarantined. A value is *undefined* if a finished run has no
-value. Both stay in `Observations.all_values`, so that `cautions.py` can check whether they could
-overturn the verdict. A run that has not ended yet is neither lost nor undefined.
+value. Either leaves its point without values to compare (`Column.withheld`), unless the metric is
+`observed(x)`. A run that has not ended yet is neither lost nor undefined.
 
-In this example, the third run has no value. The point is higher in both pairs, although the mean
-of its runs is lower than the baseline's:
+In this example of `observed(x)`, the third run has no value. The point is higher in both pairs, although
+the mean of its runs is lower than the baseline's:
 
 >>> baseline = RunValues.of({(1, 0): 10.0, (1, 1): 20.0, (1, 2): 30.0})
 >>> point = RunValues.of({(1, 0): 11.0, (1, 1): 22.0, (1, 2): np.nan})
@@ -82,6 +82,10 @@ class RunValues(Mapping[Key, float | None]):
 
     def __len__(self) -> int:
         return len(self.places)
+
+    def without_values(self) -> RunValues:
+        """Return the same runs with NaN for each."""
+        return RunValues(self.places, np.full(len(self), np.nan), self.is_lost)
 
     @property
     def n_lost(self) -> int:

@@ -31,6 +31,7 @@ from quorumlab.sim_core.results.means.measurements import (
     resources_behind,
     shared_measurements,
 )
+from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.results.records.courses import Course
 from quorumlab.sim_core.results.records.record import (
@@ -120,11 +121,17 @@ def columns_of(
         for record in with_courses:
             if metric in record.courses:
                 courses.setdefault(record.label, {})[record.pairing] = record.courses[metric]
+        withheld = {
+            label: runs
+            for label, runs in points.items()
+            if not has_mean(runs.array, metric, meanings)
+        }
         yield Column(
             metric,
             meaning,
-            points,
+            points | {label: runs.without_values() for label, runs in withheld.items()},
             question.alpha,
+            withheld=withheld,
             is_binary=is_binary and not is_exact,
             has_chance=has_chance,
             is_exact=is_exact and metric not in RESOURCES and not measured,

@@ -39,7 +39,6 @@ from quorumlab.sim_core.inference.caution_kinds import (
     MoreMissing,
     NoResultsYet,
 )
-from quorumlab.sim_core.inference.cautions import MANY_MISSING, lacking
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.differences import p_of_lead
 from quorumlab.sim_core.inference.pairing import mean_of, sample
@@ -146,7 +145,7 @@ class Ranking:
 def rank_points(
     column: Column, race: Race | None = None, decided: Decided | None = None
 ) -> Ranking | None:
-    """Return the ranking of points, or None if fewer than two have a value.
+    """Return the ranking of points, or None if fewer than two have a mean.
 
     With `race`, the runs are those of a sequential selection, which then decides unless all runs
     together contradict it. The ranking never contradicts the verdicts in `decided`.
@@ -207,16 +206,12 @@ class _Field:
         self.decided = decided
         self.sign = column.sign
         values = column.values
-        # A hopeless point has an infinitely bad value. An unknown point has an infinite value or
-        # too many missing ones, so that the mean of its finite values cannot be trusted.
+        # A hopeless point has an infinitely bad value. An unknown point has any infinite value,
+        # so that the mean of its finite values cannot be trusted.
         self.hopeless = {
             label for label in column.finite if (self.sign * values[label] == -math.inf).any()
         }
-        self.unknown = {
-            label
-            for label in column.finite
-            if np.isinf(values[label]).any() or np.isnan(values[label]).mean() >= MANY_MISSING
-        }
+        self.unknown = {label for label in column.finite if np.isinf(values[label]).any()}
         self.winners: dict[str, list[str]] = {}
         """For each point, the points that beat it according to the verdicts."""
         for (winner, loser), beats in decided.items():
@@ -224,7 +219,7 @@ class _Field:
                 self.winners.setdefault(loser, []).append(winner)
 
     def ordered(self) -> list[str]:
-        """Return the points by their means, those with too few values for a mean last.
+        """Return the points by their means, those with infinite values last.
 
         Each point is compared with the point that has the most replicates, as a verdict would
         compare them. A point with fewer replicates thus gains nothing from lucky seeds.
@@ -328,7 +323,7 @@ def _selection(field: _Field, race: Race) -> tuple[set[str], list[str]]:
             for (_, replicate), value in runs.items()
             if value is not None
         }
-        for runs in field.column.points.values()
+        for runs in map(field.column.runs_of, labels)
     ]
     selection = select_best(scores, race)
     return {labels[index] for index in selection.remaining}, [
@@ -381,7 +376,7 @@ def missing_values(column: Column) -> Iterator[Caution]:
     """Yield cautions about the points that lack values."""
     gaps = [label for label, values in column.values.items() if not np.isfinite(values).all()]
     for label in gaps[:MAX_DOUBTED]:
-        yield lacking(label, column.values[label])
+        yield column.missing_at(label)
     if more := gaps[MAX_DOUBTED:]:
         yield MoreMissing(tuple(more))
     if late := [label for label, values in column.values.items() if not len(values)]:

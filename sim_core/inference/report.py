@@ -58,6 +58,7 @@ from quorumlab.sim_core.results.means.measurements import (
     per_measurement,
 )
 from quorumlab.sim_core.results.means.per_draw import per_draw
+from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.outcomes.choice import suggestions
 from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
@@ -268,8 +269,10 @@ def _percentiles(
         ranked = with_unreached_as_infinite(list(first_runs.values()), [column.metric])
         units = per_measurement(ranked, column.metric)
         for label, point_runs in values_by_point(units, list(column.points), column.metric).items():
+            if not has_mean(point_runs.array, column.metric, meanings_of(runs)):
+                continue
             values = point_runs.array[~np.isnan(point_runs.array)]  # an infinite value has a rank
-            for level in question.percentiles if len(values) and not point_runs.n_lost else ():
+            for level in question.percentiles:
                 estimate = percentile_of(values, level, question.alpha)
                 yield Percentile(label, column.metric, level, len(values), *estimate)
 

@@ -33,13 +33,13 @@ class Verdict(StrEnum):
     TOO_FEW = "too few replicates"
     """A relevant difference is neither detected nor ruled out."""
     INCOMPLETE = "too many missing runs"
-    """The runs with a value give a verdict, but missing or shortened runs could overturn it."""
+    """The finite runs give a verdict, but infinite or shortened runs could overturn it."""
     UNTESTED = "not tested"
     """The points differ, but all replicates of each are identical in every metric."""
     UNCERTAIN = "uncertain"
     """With uncertain inputs: some draws favour the point, and some its baseline."""
     UNDEFINED = "undefined"
-    """The metric has no values to compare."""
+    """A point has no mean to compare."""
 
 
 MIN_MEAN = 0.2

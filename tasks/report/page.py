@@ -227,7 +227,7 @@ def _gaps(subject: ReportData) -> list[str]:
         missing = sum(origin.planned - origin.finished for origin in subject.origins)
         return [f"{missing} runs are unfinished or invalid"] if missing else []
     gaps = [left_out_in_words(gap, subject.names) for gap in report.verdicts.left_out]
-    undefined = sum(c.n_undefined for c in report.verdicts.comparisons)
+    undefined = sum(c.n_undefined for c in report.verdicts.comparisons if c.found.n)
     if undefined:
         gaps.append(f"{undefined:,} values of the compared metrics are undefined or infinite")
     rest = len(gaps) - MAX_GAPS

@@ -27,7 +27,11 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.means.survivors import on_lost_runs, runs_of_whole_points
+from quorumlab.sim_core.results.means.survivors import (
+    on_lost_runs,
+    on_missing_values,
+    runs_of_whole_points,
+)
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
@@ -128,7 +132,8 @@ class Results(RunData, ResultCharts):
 
         If a metric has the same name as a swept parameter, the parameter's column is named
         `parameters.NAME`. The last columns are the outcomes that quorumlab chose for the answer,
-        such as `max(queue)`. A point with a failed or quarantined run has no means.
+        such as `max(queue)`. A mean covers all runs of its point, so it is NaN if a run has failed
+        or has no value. `fill(x, 0)` replaces missing values, and `observed(x)` leaves them out.
 
         Examples:
             >>> load("tills").means.sort_values("wait")["tills"].tolist()
@@ -141,7 +146,9 @@ class Results(RunData, ResultCharts):
     @property
     def warnings(self) -> list[str]:
         """Warnings about the reliability of the results, and about the call's arguments."""
-        warnings = *on_lost_runs(self._results.records), *self._conclude().warnings
+        records = self._results.records
+        missing = on_missing_values(records, [*self._results.main_metrics, *self._results.names])
+        warnings = *on_lost_runs(records), *missing, *self._conclude().warnings
         return [*map(str, warnings), *self._of_the_call]
 
     @property

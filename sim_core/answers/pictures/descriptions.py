@@ -256,7 +256,7 @@ def _curves(
 
 def _line_along(source: Source, layout: Layout, axis: int, outcomes: Sequence[str]) -> Fields:
     """Return the slice along one factor in which it changes the first outcome most."""
-    means = source.means_of_survivors(outcomes[0]) if outcomes else {}
+    means = source.means(outcomes[0]) if outcomes else {}
     groups = group_codes(layout.codes, [axis])
     lines: dict[int, list[int]] = {}
     for cell in layout.codes[:, axis].argsort().tolist():

@@ -325,17 +325,9 @@ def on_gaps(sweep: Sweep, names: Names) -> Iterator[str]:
     n_lost = sum(lost.values())
     if n_lost:
         where = _where(layout, [bool(lost[label]) for label in layout.labels], names)
-        text = (
-            f"{n_lost:,} of {n_runs:,} {names.runs} failed, {where}. The answer is about the others"
-        )
-        has_unknown = any(
-            lost[label]
-            for label in column.finite.keys() - column.without_unknown_means.finite.keys()
-        )
         yield (
-            f"{text}, and its claims leave out points that have lost a fifth of their runs"
-            if has_unknown
-            else text
+            f"{n_lost:,} of {n_runs:,} {names.runs} failed, {where}. Only observed(NAME) has a "
+            "mean there"
         )
     late = [not column.points[label] for label in layout.labels]
     if any(late):
@@ -366,15 +358,18 @@ def on_lone_points(sweep: Sweep, names: Names) -> Iterator[str]:
 
 
 def on_undefined(layout: Layout, response: Response, names: Names) -> str:
-    """Say which finished runs have no finite value of a metric, if any."""
+    """Say where finished runs have no finite value of a metric, and how many a mean leaves out."""
+    column = response.column
     lacking = response.n_undefined
-    n_finite = sum(map(len, response.column.finite.values()))
     n_lacking = sum(lacking.values())
     if not n_lacking:
         return ""
     where = _where(layout, [bool(lacking[label]) for label in layout.labels], names)
+    if all(label in column.withheld for label, count in lacking.items() if count):
+        return f"it has no mean {where}"
     verb = "has" if n_lacking == 1 else "have"
-    return f"{n_lacking:,} of {n_lacking + n_finite:,} {names.runs} {verb} no finite value, {where}"
+    n_finished = sum(len(runs) - runs.n_lost for runs in column.points.values())
+    return f"{n_lacking:,} of {n_finished:,} {names.runs} {verb} no finite value, {where}"
 
 
 def _where(layout: Layout, is_affected: Sequence[bool], names: Names) -> str:

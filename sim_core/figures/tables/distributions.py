@@ -1,7 +1,7 @@
 """Tables of the distribution of single runs: box plots and cumulative curves.
 
 Both pool the `observations` of a mark's points, so a run with a longer list has more weight. As with
-a mean, a mark of a grid is left out if one of its points has no value, because that alone would make
+a mean, a mark of a grid is left out if a run of one of its points has no value, because that alone would make
 the mark differ from the others. With `relative_to`, each observation is divided by the mean of its
 control's. Infinite runs count, so a cumulative curve ends below 1 if the event never came in some runs.
 """
@@ -23,6 +23,7 @@ from quorumlab.sim_core.figures.tables.wording import values_axis
 from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
 from quorumlab.sim_core.inference.descriptive.ratios import divided
 from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.means.survivors import points_with_mean
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 
 WHISKER = 1.5
@@ -142,11 +143,15 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     for place, entry in enumerate(subject.entries):
         observed = observations_of(entry.name, subject.source, {*subject.labels, *controls})
         runs = cells.merge(observed, on="label")
+        if lists_in(entry.name):
+            runs = runs[~runs["label"].isin([*subject.source.lost])]
+        else:
+            runs = runs[runs["label"].isin(points_with_mean(subject.source.runs, entry.name))]
         if controls:
             if lists_in(entry.name):
                 divisors = observed.groupby("label")["value"].mean().reindex(controls).to_numpy()
             else:
-                means = subject.source.means_of_survivors(entry.name)
+                means = subject.source.means(entry.name)
                 divisors = np.array([means[label].mean for label in controls], dtype=float)
             runs["value"] = divided(runs["value"].to_numpy(), divisors[runs["cell"]])
             if (divisors == 0).any():
@@ -160,9 +165,9 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     runs = pd.concat(parts, ignore_index=True)
     if runs.empty:
         raise UserError(
-            f"nothing can be drawn, because a point or its control has no value of {subject.heading}, "
+            f"nothing can be drawn, because runs of a point or its control have no value of {subject.heading}, "
             "or a control's mean is 0 or infinite. "
-            "Give its factors a role, or leave it out with `where`"
+            "Give its factors a role, leave it out with `where`, or write fill(y, 0) or observed(y)"
         )
     of_points = runs.groupby(["cell", "entry"])["run"]
     words = [runs_per_point(np.array(of_points.nunique()))]
@@ -171,7 +176,7 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
         words.append(f"observations per point: {' to '.join(f'{end:,}' for end in ends)}")
     n_lacking = cells["label"].nunique() - len(with_values)
     if n_lacking:
-        words.append(f"points without a value: {n_lacking:,}")
+        words.append(f"points with missing values, left out: {n_lacking:,}")
     return runs, words, extra_notes
 
 

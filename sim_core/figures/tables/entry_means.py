@@ -28,7 +28,7 @@ def means_of(subject: Subject, entry: Entry) -> pd.DataFrame:
         return _of_theory(subject, entry)
     source = subject.source
     estimate = subject.estimate
-    intervals = source.means_of_survivors(entry.name)
+    intervals = source.means(entry.name)
     cells = _cells(intervals, subject.labels)
     means = cell_means(subject.runs[entry.name], cells, estimate)
     if subject.controls is None:

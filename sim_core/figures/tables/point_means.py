@@ -4,16 +4,18 @@
 the interval that the answer gives it (`results/means/intervals.py`), so a figure cannot differ from
 the answer. `controls` has the same columns, for each cell's control.
 
-    runs                                  cells
-    label  pairing  state     value       label  n  mean    sd    low  high
-    a      (1, 0)   finished    2.0       a      2   3.0  1.41   -9.7  15.7
-    a      (1, 1)   finished    4.0
-    a      (1, 2)   failed      NaN
+    runs                                       cells
+    label  pairing  state     value  has_mean  label  n  mean    sd    low  high
+    a      (1, 0)   finished    2.0  True      a      2   3.0  1.41   -9.7  15.7
+    a      (1, 1)   finished    4.0  True      b      1   NaN   NaN    NaN   NaN
+    b      (1, 0)   finished    5.0  False
+    b      (1, 1)   failed      NaN  False
 
 `cell_means` makes this of them:
 
     value   low  high  runs  missing
-      3.0  -9.7  15.7     2        1
+      3.0  -9.7  15.7     2        0
+      NaN   NaN   NaN     1        1
 
 `inference/descriptive` computes the other estimators, their error bars and the ratios.
 """
@@ -62,7 +64,7 @@ def estimates_at(
     runs: pd.DataFrame, labels: Sequence[str], estimate: Estimate
 ) -> dict[str, Values]:
     """Return `value`, `low` and `high` of some points, computed from their single runs."""
-    runs = runs.dropna(subset="value")
+    runs = runs[runs["has_mean"]].dropna(subset="value")
     ranks = runs.groupby("label").cumcount()
     by_point = runs.assign(rank=ranks).pivot(index="rank", columns="label", values="value")
     return estimate.of(by_point.reindex(columns=list(labels)).to_numpy(float))

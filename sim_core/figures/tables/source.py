@@ -130,14 +130,6 @@ class Source:
         """The number of failed or quarantined runs of each point that has any."""
         return lost_runs(self.runs)
 
-    def means_of_survivors(self, metric: str) -> dict[str, Interval]:
-        """Return the `means`, and those of the other runs of `lost` points, for figures that mark them."""
-        if not self.lost:
-            return self.means(metric)
-        labels = list(self.examples)
-        points = point_intervals(self.runs, labels, [metric], of_survivors=True)
-        return {label: point[metric] for label, point in zip(labels, points, strict=True)}
-
     def response(self, layout: Layout, metric: str) -> Response | None:
         """Return the answer's response for a metric, if the answer covers the same cells."""
         sweep = self.sweep

@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -32,6 +32,7 @@ from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare_pairs
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.means.measurements import is_measured
+from quorumlab.sim_core.results.means.survivors import points_with_mean
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.run_row import State
@@ -78,7 +79,7 @@ class Regression:
 
     comparisons: tuple[Comparison, ...] = ()
     lost: tuple[tuple[str, str], ...] = ()
-    """The points and metrics that had finite values before, and have none now."""
+    """The points and metrics that had a finite mean before, and have none now."""
     unmatched: tuple[str, ...] = ()
     """The points that only one of the two experiments has."""
     new_metrics: tuple[str, ...] = ()
@@ -122,7 +123,7 @@ class Regression:
 
     @property
     def has_worsened(self) -> bool:
-        """Whether any result is worse, or has no value any more."""
+        """Whether any result is worse, or has no mean any more."""
         return bool(self.losses or self.lost)
 
     @property
@@ -141,7 +142,7 @@ def loss_of(comparison: Comparison) -> float:
 def is_worse(comparison: Comparison) -> bool:
     """Return whether a loss is shown, and is larger than the smallest effect.
 
-    A model without randomness needs no test, and missing values do not excuse a loss.
+    A model without randomness needs no test, and infinite values do not excuse a loss.
     """
     is_shown = comparison.verdict in (Verdict.WORSE, Verdict.UNTESTED, Verdict.INCOMPLETE)
     return is_shown and loss_of(comparison) > (comparison.smallest_effect or 0)
@@ -221,7 +222,7 @@ def compare_versions(
     lost = [
         (label, name)
         for label, (was, now, _) in pairs.items()
-        for name in sorted(asked.keys() & (defined(was) - defined(now)) - {*meanings.added})
+        for name in sorted(_with_mean(was, asked) - _with_mean(now, asked) - {*meanings.added})
     ]
     moved = frozenset(
         (label, name)
@@ -400,6 +401,11 @@ def _by_label(records: Sequence[RunRecord]) -> dict[str, list[RunRecord]]:
 def _value(run: RunRecord, name: str) -> float | None:
     value = run.metrics.get(name) if run.state == State.FINISHED else None
     return None if value is None or math.isnan(value) else value
+
+
+def _with_mean(runs: Sequence[RunRecord], names: Iterable[str]) -> set[str]:
+    """Return those of some metrics that have a mean and a finite value in the runs of a point."""
+    return {name for name in defined(runs).intersection(names) if points_with_mean(runs, name)}
 
 
 def defined(records: Sequence[RunRecord]) -> set[str]:

@@ -66,7 +66,7 @@ def sweep_of(
         fit = None
         blocks: list[Block] = []
         effects: list[FactorEffect] = []
-        tested = column.without_unknown_means
+        tested = column.without_infinite_means
         if not tested.finite:
             effects = [
                 FactorEffect(

@@ -172,10 +172,10 @@ class Response:
     @property
     def n_undefined(self) -> dict[str, int]:
         """The number of finished runs without a finite value, by point."""
-        finite = self.column.finite
-        points = self.column.points.items()
+        column = self.column
         return {
-            label: len(runs) - runs.n_lost - len(finite.get(label, ())) for label, runs in points
+            label: column.missing_at(label).n_missing - runs.n_lost
+            for label, runs in column.points.items()
         }
 
     @property

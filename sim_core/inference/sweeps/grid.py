@@ -26,15 +26,14 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import cached_property, partial
-from itertools import combinations, compress
+from functools import partial
+from itertools import combinations
 from typing import NamedTuple
 
 import numpy as np
 
 from quorumlab.sim_core.inference.caution_kinds import Cautions
 from quorumlab.sim_core.inference.column import RUNS_FOR_A_FACT, Column
-from quorumlab.sim_core.inference.pairing import RunValues
 from quorumlab.sim_core.inference.sweeps.contrasts import Term
 from quorumlab.sim_core.inference.sweeps.effect import (
     FEW_SEEDS,
@@ -70,8 +69,6 @@ STANDS_OUT = 0.002
 """Without replicates, an effect is described if its p-value against the roughness is below this."""
 MOST = 0.3
 """Without replicates, a factor among several is also described from this share of the variance."""
-LEAST_CONFIRMED = 0.5
-"""If runs lack values, the seeds that lack none must be compatible with this fraction of an effect."""
 FEWEST_DIFFERENCES = 3
 SHORT = 12
 SPARSE = 10
@@ -245,39 +242,7 @@ class _Tests:
 
     def effect(self, term: Term) -> FactorEffect:
         effect = self._tested(term)
-        if effect.is_shown and self._comes_from_gaps(term):
-            return FactorEffect(effect.metric, effect.factors, Shape.UNCLEAR, effect.share, None)
         return self._with_shape(effect, term) if effect.is_shown and len(term.axes) == 1 else effect
-
-    def _comes_from_gaps(self, term: Term) -> bool:
-        """Return whether the means differ mainly because they cover different seeds.
-
-        If a rule has no value on the hard seeds, its mean is low although it is higher on every
-        seed that it has. So the seeds with a value in all cells must not rule out half the effect.
-        """
-        if self._of_complete_seeds is None:
-            return False
-        sums = self._means.combined(term.contrasts).values
-        if sums @ sums <= ROUNDING**2:
-            return False
-        on_seeds = self._of_complete_seeds.combined(term.contrasts)
-        fraction = on_seeds.combined(sums[:, np.newaxis] / (sums @ sums))
-        return bool(fraction.values[0] + fraction.margins(self._alpha)[0] < LEAST_CONFIRMED)
-
-    @cached_property
-    def _of_complete_seeds(self) -> Estimates | None:
-        """The means over the seeds that have a value in all cells. None if those are all, or too few."""
-        points = [self._column.points[label] for label in self._labels]
-        if all(len(runs) == size for runs, size in zip(points, self._sizes, strict=True)):
-            return None
-        seeds = set.intersection(*({*compress(runs, np.isfinite(runs.array))} for runs in points))
-        if len(seeds) < RUNS_FOR_A_FACT or len(seeds) == self._sizes.max():
-            return None
-        complete = {
-            label: RunValues.of({seed: runs.array.item(runs.places[seed]) for seed in seeds})
-            for label, runs in zip(self._labels, points, strict=True)
-        }
-        return means_of(replace(self._column, points=complete), self._labels, self._scale)
 
     def _tested(self, term: Term) -> FactorEffect:
         names = tuple(self._layout.factors[axis].name for axis in term.axes)

@@ -12,8 +12,6 @@ effects of the other factors:
    and given a shape like a curve of a grid. For a pair, the test checks whether the residual
    follows the prediction.
 4. If points share seeds, the effect must also hold from seed to seed (`_p_over_seeds`).
-5. If points lack values for some seeds, it must also hold without the effects of the seeds
-   (`seed_effects.py`).
 
 The residual is tested, and not the lasso's coefficients, so a poor fit only costs power. For
 example, with y = 10 a + b, a plot of y over b shows mostly the scatter that a causes. Once the
@@ -88,27 +86,6 @@ def bins_of(factor: Factor, codes: Codes) -> Codes:
 
 def scattered_effects(layout: Layout, column: Column) -> tuple[list[FactorEffect], float | None]:
     """Return the effects, before the correction for multiple tests, and the cross-validated R²."""
-    from quorumlab.sim_core.inference.sweeps.seed_effects import without_seed_effects
-
-    effects, fit = _effects(layout, column)
-    if any(effect.is_shown for effect in effects) and (fair := without_seed_effects(column)):
-        others = {effect.factors: effect for effect in _effects(layout, fair)[0]}
-        effects = [_if_confirmed(effect, others.get(effect.factors)) for effect in effects]
-    return effects, fit
-
-
-def _if_confirmed(effect: FactorEffect, other: FactorEffect | None) -> FactorEffect:
-    """Withdraw an effect that vanishes or turns around in another analysis of the same points."""
-    if not effect.is_shown:
-        return effect
-    if other is not None and other.is_shown:
-        curves = [[mean.value for mean in each.means] for each in (effect, other)]
-        if not effect.means or np.cov(curves)[0, 1] > 0:
-            return effect
-    return replace(effect, shape=Shape.UNCLEAR, p=None, is_plain=False, cautions=())
-
-
-def _effects(layout: Layout, column: Column) -> tuple[list[FactorEffect], float | None]:
     from threadpoolctl import threadpool_limits
 
     known = [cell for cell, label in enumerate(layout.labels) if label in column.finite]

@@ -26,7 +26,7 @@ from quorumlab.sim_core.results.means.intervals import (
     interval,
     is_binary_metric,
 )
-from quorumlab.sim_core.results.means.survivors import lost_runs
+from quorumlab.sim_core.results.means.survivors import ended_values, has_mean, lost_runs
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -95,6 +95,10 @@ def optimisation_of(
         if r.state == "finished" and first <= r.replicate < first + n_fresh(config)
     ]
     lost = lost_runs([r for r in records if r.replicate >= first])
+    for metric in aim.metrics:
+        for label, values in ended_values(fresh_runs, metric).items():
+            if not has_mean(values, metric, meanings_of(records)):
+                lost[label] = max(lost[label], values.count(None))
     fresh = {
         label: {
             m: interval(
@@ -184,7 +188,7 @@ def verdict(found: Optimisation, name: Callable[[Trial], str] = attrgetter("labe
     if found.n_lost:
         lines.append(
             f"{found.best.label} is not confirmed: {found.n_lost} of its fresh replicates "
-            "failed or did not pass a check."
+            "failed, did not pass a check or have no value."
         )
     return lines
 

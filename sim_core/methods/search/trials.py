@@ -11,7 +11,8 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
 from quorumlab.sim_core.results.means.intervals import Interval, interval, is_binary_metric
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.means.survivors import has_mean, ways_to_a_mean
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metric_settings import CONSTRAINT
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed
@@ -141,17 +142,21 @@ def trial_of(
     if len(results) < replicates:
         error = next((f": {r.error}" for r in runs if r.state != "finished" and r.error), "")
         reason = f"{replicates - len(results)} of {replicates} runs without a result{error}"
+    meanings = meanings_of(records)
     for metric in aim.metrics:
-        missing = sum(metrics.get(metric) is None for metrics in results)
-        if missing and reason is None:
-            reason = f"{metric} is undefined in {missing} of {replicates} runs"
-        infinite = sum(math.isinf(metrics.get(metric) or 0.0) for metrics in results)
+        values = [metrics.get(metric) for metrics in results]
+        if reason is None and not has_mean(values, metric, meanings):
+            reason = f"{metric} is undefined in {values.count(None)} of {replicates} runs"
+            reason += "" if meanings.skips_missing(metric) else f". {ways_to_a_mean(metric)}"
+        infinite = sum(math.isinf(value or 0.0) for value in values)
         if infinite and reason is None:
             reason = f"{metric} is infinite in {infinite} of {replicates} runs"
     if reason is not None:
         return Trial(number, label, row, {}, None, reason=reason)
     means = {
-        metric: interval([m[metric] for m in results], is_binary=is_binary_metric(records, metric))
+        metric: interval(
+            [m.get(metric) for m in results], is_binary=is_binary_metric(records, metric)
+        )
         for metric in aim.metrics
     }
     excess = tuple(c.excess(means[c.metric].mean or 0.0) for c in aim.constraints)

@@ -206,7 +206,7 @@ def exclusion_reason(results: pd.DataFrame, metric: str) -> str | None:
     if infinite := (results[metric].abs() == float("inf")).sum():
         return f"it is infinite in {infinite} of {len(results)} runs"
     if undefined := results[metric].isna().sum():
-        return f"it is undefined in {undefined} of {len(results)} runs"
+        return f"it is undefined in {undefined} of {len(results)} runs, which fill({metric}, 0) would count as 0"
     return "it is the same in all runs" if results[metric].nunique() == 1 else None
 
 

@@ -170,7 +170,9 @@ def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]
             "In t and F tests, a difference counted only if it also held after a correction for skewness (Hall 1992).",
             "Hall 1992",
         )
-    if partial := dict.fromkeys(c.metric for c in report.verdicts.comparisons if c.n_undefined):
+    if partial := dict.fromkeys(
+        c.metric for c in report.verdicts.comparisons if c.n_undefined and c.found.n
+    ):
         whose = "its" if len(partial) == 1 else "their"
         yield f"Runs without a finite value of {joined(partial)} were left out of {whose} comparisons."
     if report.uncertainty is not None and report.uncertainty.influences:

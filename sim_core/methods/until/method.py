@@ -108,10 +108,16 @@ def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None
     expect_metrics(config, key, [best])
     declared = metrics_of(load_model(config.model), config)
     ((name, better),) = directed([best]).items()
-    meaning = Meanings(
+    meanings = Meanings(
         declared, has_cost=bool(config.comparison.cost), defined=config.named_outcomes
-    ).of(name)
-    if (better or meaning.better) == Direction.NEITHER:
+    )
+    if meanings.skips_missing(name):
+        raise ConfigurationError(
+            f"a selection compares the points in each replicate, but {name} leaves some out",
+            key=key,
+            advice="Give every run a value, as in fill(x, 0)",
+        )
+    if (better or meanings.of(name).better) == Direction.NEITHER:
         raise ConfigurationError(
             f'{key}: say which is better, "{name}:higher" or "{name}:lower"', subjects=(key,)
         )

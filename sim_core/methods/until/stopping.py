@@ -11,6 +11,8 @@ The rule starts from the first batch each time, and only looks at the replicates
 them have a result. Looking at whatever has finished would favour fast runs, and would make the decision
 depend on interruptions and on the order in which runs end.
 
+A point without a mean gets no further replicates, since they could not give it one.
+
 Such rules tend to stop slightly early, because a sample whose spread is small by chance stops first
 (Chow & Robbins 1965; Law & Kelton 1982). docs/guides/answers.md says what that means for users.
 """
@@ -23,11 +25,12 @@ from dataclasses import dataclass
 
 from quorumlab.sim_core.inference.selection import Race, Selection, race_of, select_best
 from quorumlab.sim_core.results.events import ROUNDING, are_many
-from quorumlab.sim_core.results.means.intervals import Interval, finished_metrics, interval
+from quorumlab.sim_core.results.means.intervals import Interval, interval
+from quorumlab.sim_core.results.means.survivors import LOST, has_mean
 from quorumlab.sim_core.results.records.metric_columns import RunMetrics
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.settings.design import UntilConfig
-from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
+from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, directed
 
 
 @dataclass(frozen=True)
@@ -61,14 +64,14 @@ def is_narrow(found: Interval, until: UntilConfig) -> bool:
     return by_width or (until.relative is not None and half <= until.relative * abs(found.mean))
 
 
-def stop_of(finished: Sequence[RunMetrics], until: UntilConfig) -> Stop:
-    """Evaluate the stopping rule on the metrics of a point's replicates."""
-    intervals = {
-        name: interval([metrics.get(name) for metrics in finished])
-        for name in directed(until.metrics)
-    }
+def stop_of(ended: Sequence[RunMetrics], until: UntilConfig, meanings: Meanings) -> Stop:
+    """Evaluate the stopping rule on the metrics of a point's replicates. A lost run has none."""
+    intervals = {}
+    for name in directed(until.metrics):
+        values = [metrics.get(name) for metrics in ended]
+        intervals[name] = interval(values if has_mean(values, name, meanings) else [])
     return Stop(
-        replicates=len(finished),
+        replicates=sum(map(bool, ended)),
         reached=all(is_narrow(found, until) for found in intervals.values()),
         half_widths={name: found.half_width for name, found in intervals.items()},
     )
@@ -89,7 +92,8 @@ def counts_so_far(
     for record in records:
         if record.state == "finished":
             known[record.point_index][record.replicate] = record.metrics
-    return [_count_so_far(summaries, until, batch) for summaries in known]
+    meanings = meanings_of(records)
+    return [_count_so_far(summaries, until, batch, meanings) for summaries in known]
 
 
 def _selection(records: Sequence[RunRecord], n_points: int, race: Race) -> Selection:
@@ -105,20 +109,26 @@ def _selection(records: Sequence[RunRecord], n_points: int, race: Race) -> Selec
     return select_best(scores, race)
 
 
-def _count_so_far(summaries: Mapping[int, RunMetrics], until: UntilConfig, batch: int) -> int:
+def _count_so_far(
+    summaries: Mapping[int, RunMetrics], until: UntilConfig, batch: int, meanings: Meanings
+) -> int:
     n = until.minimum or batch
     while n < until.maximum and all(replicate in summaries for replicate in range(n)):
         finished = [summaries[replicate] for replicate in range(n)]
-        if stop_of(finished, until).reached or _has_infinity(finished, until):
+        if stop_of(finished, until, meanings).reached or _is_hopeless(finished, until, meanings):
             break
         n = min(n + (until.step or batch), until.maximum)
     return n
 
 
-def _has_infinity(finished: Sequence[RunMetrics], until: UntilConfig) -> bool:
-    """Return whether a mean is infinite, so that no further replicate can make it precise."""
-    names = directed(until.metrics)
-    return any(math.isinf(metrics.get(name) or 0.0) for metrics in finished for name in names)
+def _is_hopeless(finished: Sequence[RunMetrics], until: UntilConfig, meanings: Meanings) -> bool:
+    """Return whether a mean is infinite or missing, so that no further replicate can make it precise."""
+    for name in directed(until.metrics):
+        values = [metrics.get(name) for metrics in finished]
+        is_missing = not (has_mean(values, name, meanings) or meanings.skips_missing(name))
+        if is_missing or any(math.isinf(value or 0.0) for value in values):
+            return True
+    return False
 
 
 def stops_of(
@@ -127,9 +137,15 @@ def stops_of(
     """Evaluate the stopping rule for each point. Return an empty dict if there is no rule."""
     if until is None:
         return {}
-    finished = finished_metrics(records, labels)
+    ended: dict[str, list[RunMetrics]] = {label: [] for label in labels}
+    for record in records:
+        if record.state == "finished" or record.state in LOST:
+            ended[record.label].append({} if record.state in LOST else record.metrics)
     if (race := race_of(until, batch)) is not None:
         selection = _selection(records, len(labels), race)
         undecided = set(selection.remaining if len(selection.remaining) > 1 else ())
-        return {x: Stop(len(finished[x]), k not in undecided, {}) for k, x in enumerate(labels)}
-    return {label: stop_of(metrics, until) for label, metrics in finished.items()}
+        return {
+            x: Stop(sum(map(bool, ended[x])), k not in undecided, {}) for k, x in enumerate(labels)
+        }
+    meanings = meanings_of(records)
+    return {label: stop_of(runs, until, meanings) for label, runs in ended.items()}

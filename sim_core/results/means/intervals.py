@@ -14,12 +14,10 @@ from quorumlab.sim_core.results.means.measurements import (
     per_measurement,
 )
 from quorumlab.sim_core.results.means.per_draw import per_draw
-from quorumlab.sim_core.results.means.survivors import lost_runs
+from quorumlab.sim_core.results.means.survivors import ended_values, has_mean
 from quorumlab.sim_core.results.records.categories import category_names
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
-from quorumlab.sim_core.results.records.metric_columns import RunMetrics
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.formatting import (
     LARGEST_PLAIN,
@@ -36,7 +34,7 @@ CONFIDENCE = 0.95
 class Interval:
     """A mean with its confidence interval. `n` counts only the defined values.
 
-    The mean is None if there are no values, or if they are only the survivors of failed runs.
+    The mean is None if there are no values, or if they do not cover all runs (`survivors.py`).
     """
 
     n: int
@@ -159,31 +157,15 @@ def in_words(found: Interval | None) -> str:
     return f"{text} ± {half_width:,.{digits}f}"
 
 
-def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
-    """Return a point's mean for a table, with the number of values if some runs have none.
+def mean_cell(found: Interval | None, *, with_count: bool) -> str:
+    """Return a mean for a table. One that may leave out runs needs the count of its values.
 
-    >>> mean_cell({"a": interval([2.0, None]), "b": interval([2.0, 3.0])}, "a")
+    >>> mean_cell(interval([2.0, None]), with_count=True)
     '2.000 (n=1)'
     """
-    estimate = point.get(metric)
-    if (
-        estimate is not None
-        and estimate.mean is not None
-        and estimate.n < max(other.n for other in point.values())
-    ):
-        return f"{in_words(estimate)} (n={estimate.n})"
-    return in_words(estimate)
-
-
-def finished_metrics(
-    records: Sequence[RunRecord], labels: Sequence[str]
-) -> dict[str, list[RunMetrics]]:
-    """Return the metrics of each point's finished runs."""
-    finished: dict[str, list[RunMetrics]] = {label: [] for label in labels}
-    for record in records:
-        if record.state == State.FINISHED:
-            finished[record.label].append(record.metrics)
-    return finished
+    if with_count and found is not None and found.mean is not None:
+        return f"{in_words(found)} (n={found.n})"
+    return in_words(found)
 
 
 def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
@@ -218,31 +200,24 @@ def point_intervals(
     records: Sequence[RunRecord],
     labels: Sequence[str],
     names: Sequence[str] | None = None,
-    *,
-    of_survivors: bool = False,
 ) -> list[dict[str, Interval]]:
-    """Return each point's intervals over its finished runs, for `names` or for all metrics.
-
-    A point that has lost runs gets no mean (`survivors.py`). Only a caller that marks such points
-    may ask for the means `of_survivors`.
-    """
-    lost = () if of_survivors else lost_runs(records)
+    """Return each point's intervals, for `names` or for all metrics."""
+    meanings = meanings_of(records)
     has_draws = bool(records) and all(record.drawn for record in records)
     names = metric_names(records) if names is None else names
     records = per_draw(records)
-    all_finished = finished_metrics(records, labels)
-    points: list[dict[str, Interval]] = [{} for _ in all_finished]
+    points: dict[str, dict[str, Interval]] = {label: {} for label in labels}
     for name in names:
         measured_runs = per_measurement(records, name)
         is_binary = is_binary_metric(measured_runs, name)
         estimate = _with_range if has_draws and not is_binary else interval
-        finished = (
-            all_finished if measured_runs is records else finished_metrics(measured_runs, labels)
-        )
-        for point, (label, runs) in zip(points, finished.items(), strict=True):
-            found = estimate([metrics.get(name) for metrics in runs], is_binary=is_binary)
-            point[name] = Interval(found.n, None, None, None, None) if label in lost else found
-    return points
+        ended = ended_values(measured_runs, name)
+        for label, point in points.items():
+            values = ended.get(label, [])
+            point[name] = estimate(values, is_binary=is_binary)
+            if point[name].n < len(values) and not has_mean(values, name, meanings):
+                point[name] = Interval(point[name].n, None, None, None, None)
+    return list(points.values())
 
 
 def central_range(values: Values, alpha: float = 0.05) -> tuple[float, float]:

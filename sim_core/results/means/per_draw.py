@@ -6,8 +6,9 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
+from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns
-from quorumlab.sim_core.results.records.record import Caveats, RunRecord
+from quorumlab.sim_core.results.records.record import Caveats, RunRecord, metric_names
 from quorumlab.sim_core.runs.run_row import State
 
 
@@ -19,7 +20,8 @@ def has_several_seeds(records: Sequence[RunRecord]) -> bool:
 def per_draw(records: Sequence[RunRecord]) -> Sequence[RunRecord]:
     """Return a run for each point and draw, with the means over its seeds.
 
-    Runs of one draw are not independent. A draw counts as finished when all its runs are.
+    Runs of one draw are not independent. A draw counts as finished when all its runs are, and has
+    no value if its runs have no mean.
     """
     if not has_several_seeds(records):
         return records
@@ -36,11 +38,15 @@ def _merged(runs: Sequence[RunRecord], number: int, columns: MetricColumns) -> R
     if unfinished:
         return replace(unfinished[0], replicate=number)
     means: dict[str, float | None] = {}
-    for name in runs[0].metrics:
-        values = [value for run in runs if (value := run.metrics.get(name)) is not None]
-        mean = sum(value / len(values) for value in values) if values else math.nan
-        is_same = len(set(values)) == 1
-        means[name] = values[0] if is_same else None if math.isnan(mean) else mean
+    meanings = runs[0].meanings
+    for name in metric_names(runs):
+        of_runs = [run.metrics.get(name) for run in runs]
+        values = [value for value in of_runs if value is not None and not math.isnan(value)]
+        mean = sum(value / len(values) for value in values)
+        if math.isnan(mean) or (len(values) < len(runs) and not has_mean(of_runs, name, meanings)):
+            means[name] = None
+        else:
+            means[name] = values[0] if len(set(values)) == 1 else mean
     details = {key: value for run in runs for key, value in run.details.items()}
     caveats = Caveats(
         tuple(caveat for run in runs for caveat in run.caveats.of_model),

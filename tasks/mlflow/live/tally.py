@@ -44,10 +44,11 @@ class PointTally:
                 self.means[name] += (value - self.means[name]) / self.n_values[name]
 
     def mean(self, name: str) -> float:
-        """Return the mean so far, or NaN if there is none, or if a run is lost or infinite."""
+        """Return the mean so far, or NaN if it is infinite or there is none (`survivors.py`)."""
         mean = self.means.get(name, math.nan)
-        has_lost = any(self.states[state] for state in LOST)
-        return math.nan if has_lost or math.isinf(mean) else mean
+        n_ended = sum(self.states[state] for state in (State.FINISHED, *LOST))
+        is_whole = self.n_values[name] == n_ended or self.first.meanings.skips_missing(name)
+        return mean if is_whole and math.isfinite(mean) else math.nan
 
 
 class Tally:
