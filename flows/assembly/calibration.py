@@ -34,8 +34,10 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
     file = project_folder() / Path(settings.data).expanduser()
     named_columns = [*(settings.rows or settings.columns or filter(None, [settings.time]))]
     cells = cells_of_setting("calibrate.data", file, settings.sheet, columns=named_columns)
+    binding = getattr(config, "binding", None)
+    first_step = int(binding is not None and binding.is_stepwise)
     try:
-        observed = observed_in(cells, settings, config.output.time)
+        observed = observed_in(cells, settings, config.output.time, first_step)
     except UserError as error:
         raise ConfigurationError(
             f"calibrate.data={settings.data}: {error}", subjects=("calibrate.data",)
@@ -43,8 +45,7 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
     noise_model(observed.observations, settings.noise)
     steps = [each.step for each in observed.observations]
     if config.simulation.steps == OPEN and None not in steps:  # later steps would not be compared
-        length = 1 + max(1, *(step or 0 for step in steps))
-        simulation = config.simulation.model_copy(update={"steps": length})
+        simulation = config.simulation.model_copy(update={"steps": max(2, observed.n_steps)})
         config = config.model_copy(update={"simulation": simulation})
     content = observed.model_dump_json(exclude_none=True)
     return config.model_copy(update={"calibrate": settings.model_copy(update={"content": content})})

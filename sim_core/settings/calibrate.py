@@ -142,6 +142,16 @@ class Observation(Frozen):
         return self.metric if self.first is None else f"{self.metric} per period"
 
 
+class Timeline(Frozen):
+    """The steps of the observations in the numbers of their time column."""
+
+    origin: float
+    """The time of step 0."""
+    per_step: Positive
+    is_converted: bool
+    """Whether a setting says how long a step is, so that the model may count in another unit."""
+
+
 class Observed(Frozen):
     """The data of a calibration."""
 
@@ -155,6 +165,17 @@ class Observed(Frozen):
     doubts: tuple[Doubt, ...] = ()
     in_percent: tuple[str, ...] = ()
     """The metrics whose cells had a percent sign."""
+    first_step: int = 0
+    """The number that the observations give to the state after the first step."""
+    timeline: Timeline | None = None
+    """Only for times that may be those of a clock which the model returns."""
+    follows_after_end: bool = False
+    """False for calibrations up to 0.9.0, in which a stopped run keeps its level and adds nothing."""
+
+    @property
+    def n_steps(self) -> int:
+        """The steps that a run must take to reach the last observation."""
+        return max(each.step or 0 for each in self.observations) + 1 - self.first_step
 
     @property
     def account(self) -> str:
@@ -211,7 +232,8 @@ class CalibrateConfig(Frozen):
     """How to read dates such as 01/03/2020. You need this only if the column can be read in two
     ways."""
     start: float | Date | None = None
-    """The time of the model's first step. The default is the time of the first row."""
+    """The time of the model's first step. The default is the time of the first row, but a level at
+    time 0 is step 0."""
     per_step: Positive | Literal["hour", "day", "week", "month", "quarter", "year"] | None = None
     """The length of one step, in the unit of the time column. If that column has dates, a number
     means days. By default, quorumlab takes the length from `output.time`, or else from the
@@ -253,16 +275,13 @@ class CalibrateConfig(Frozen):
         The number of runs and the name of the file are left out, so both may change later.
         """
         rest = dump_for_key(self, exclude={*MAY_CHANGE, *HOW_IT_IS_READ, "content"})
-        data = self.observed().observations if self.content else ()
-        observed = [
-            [
-                o.metric,
-                o.step,
-                o.value,
-                o.sd,
-                o.trials,
-                *(() if o.first is None else (o.first, o.is_rise)),
-            ]
-            for o in data
-        ]
+        data = self.observed() if self.content else None
+        observed = [_identity_of(o, data.first_step) for o in data.observations] if data else []
         return rest | {"order": list(self.factors), "observed": observed}
+
+
+def _identity_of(seen: Observation, first_step: int) -> list[Any]:
+    """Return an observation with steps that count from the first, whatever the model calls it."""
+    step = None if seen.step is None else seen.step - first_step
+    period = () if seen.first is None else (max(0, seen.first - first_step), seen.is_rise)
+    return [seen.metric, step, seen.value, seen.sd, seen.trials, *period]

@@ -9,11 +9,12 @@ the executors treat its runs like any others.
 1. `data` reads the observations. `rows` chooses the rows, `clock` and `calendars` find their times,
    `times` turns these into steps, and `periods` tells levels from totals.
 2. `priors` checks the settings, and `method` asks for one run at the medians of the priors.
-3. `rounds` asks for the further rounds and checks their results, which `stored` reads from the ledger.
+3. `rounds` asks for the further rounds and checks their results, which `stored` reads from the ledger
+   and `reader` places on the model's axis.
 4. `fit` translates between the user's keys and the arrays of `sampler`. Read `sampler` first for the
    mathematics: it chooses the values of each round, and computes the posterior.
 5. The last round has fresh runs from the posterior, which show what the fit predicts.
-6. `result` sums up, `doubts` judges the fit, and `findings`, `wording` and `charts` present it.
+6. `result` sums up, `doubts` judges the fit, and `findings`, `wording` and `pictures` present it.
 
 For example, 2,000 runs are 1 run at the medians, 1,799 runs in the sampler's rounds, and 200 fresh runs.
 """

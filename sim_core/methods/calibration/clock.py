@@ -19,13 +19,13 @@ from quorumlab.sim_core.methods.calibration.calendars import (
     unit_of,
 )
 from quorumlab.sim_core.methods.calibration.names import column_of
+from quorumlab.sim_core.model_process.reading.clocks import is_clock_name
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.dates import are_dates, dates_of
 from quorumlab.sim_core.tables.numbers import numbers_of
 from quorumlab.sim_core.text.messages import listed
 
-NAMES = ("time", "t", "date", "tick", "hour", "day", "week", "month", "year", "generation")
 YEAR_AND_WEEK = r"(?i)((?:19|20)\d\d)[-_/ ]?k?w?(\d\d?)"
 NO_COLUMN = "none"
 DATED = re.compile("date|datum|fecha", re.IGNORECASE)
@@ -65,8 +65,7 @@ def clock_of(
     elif step := cells.find("step"):
         chosen = [step]
     else:
-        usual = (cells.find(name + ending) for name in NAMES for ending in ("", "s"))
-        chosen = [name for name in usual if name in free and name is not None]
+        chosen = [name for name in free if name.isalpha() and is_clock_name(name)]
     if calendar := _calendar(cells, free, chosen, whole, is_named=settings.time is not None):
         return calendar
     if settings.time is None and (not chosen or _repeats(cells, chosen)):

@@ -57,8 +57,10 @@ class _Account:
     in_percent: list[str] = field(default_factory=list)
 
 
-def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Observed:
-    """Return the observations in a table.
+def observed_in(
+    cells: Cells, settings: CalibrateConfig, unit: TimeConfig, first_step: int = 0
+) -> Observed:
+    """Return the observations in a table, for a model that gives its first step that number.
 
     Raises:
         UserError: a column is missing, a cell cannot be used, or the table has two readings.
@@ -94,7 +96,8 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
                 f"it has no column with times, so the rows of each {grouped[0]} cannot be matched. "
                 "Name that column with calibrate.time, or choose one value in calibrate.rows"
             )
-        times = times_of(clock, len(cells.frame), settings, unit, set(map(settings.kind_of, names)))
+        kinds = set(map(settings.kind_of, names))
+        times = times_of(clock, len(cells.frame), settings, unit, kinds, first_step)
     account = _Account()
     by_metric = dict[str, Found]()
     for column, own in columns.items():
@@ -193,6 +196,9 @@ def _observed(
         notes=tuple(dict.fromkeys(notes)),
         doubts=tuple(merged(account.doubts)),
         in_percent=tuple(account.in_percent),
+        first_step=times.first_step if times else 0,
+        timeline=times.timeline if times else None,
+        follows_after_end=True,
     )
 
 

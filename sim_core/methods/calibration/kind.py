@@ -7,7 +7,7 @@ from typing import Any, NoReturn
 
 from quorumlab.sim_core.answers.distributions import factor_in_words
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.methods.calibration.method import CalibrationMethod
+from quorumlab.sim_core.methods.calibration.method import CalibrationMethod, after_end_in_fit
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.methods.narrator import Narrator
@@ -22,7 +22,9 @@ class CalibrationPlanner(Planner):
 
     def rule_in_key(self) -> dict[str, Any]:
         """Return what decides the rounds, and how many runs they have."""
-        return {"calibrate": self.config.calibrate.identity(), "runs": self.config.calibrate.runs}
+        rule = {"calibrate": self.config.calibrate.identity(), "runs": self.config.calibrate.runs}
+        after_end = after_end_in_fit(self.config)
+        return rule | ({"after_end": after_end} if after_end else {})
 
     @property
     def most_replicates(self) -> int:

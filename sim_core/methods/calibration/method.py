@@ -13,8 +13,15 @@ from quorumlab.sim_core.methods.calibration.wording import CALIBRATION, POSTERIO
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.runs.planning.plan import BASE_POINT, Point
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.settings.metrics.names import COST
+
+
+def after_end_in_fit(config: ExperimentConfig) -> Any:
+    """Return the setting `after_end` if the rounds depend on it, and otherwise None."""
+    settings = config.calibrate
+    return config.after_end if settings.content and settings.observed().follows_after_end else None
 
 
 class CalibrationMethod(Method):
@@ -32,6 +39,7 @@ class CalibrationMethod(Method):
         own["factors"] = [own.pop("order"), own["factors"]]
         is_priced = any(COST in metric for metric, *_ in own["data"])
         return {f"calibrate.{key}": value for key, value in own.items()} | {
+            "after_end": after_end_in_fit(config),
             STEPS: config.simulation.steps,
             "comparison.cost": dict(config.comparison.cost) if is_priced else None,
         }

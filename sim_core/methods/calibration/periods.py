@@ -17,7 +17,6 @@ import numpy as np
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.times import Times
-from quorumlab.sim_core.methods.calibration.weights import Array
 from quorumlab.sim_core.settings.calibrate import EVERY_METRIC, CalibrateConfig, Observation
 
 COUNTS = ("poisson", "negative_binomial")
@@ -67,7 +66,7 @@ def in_periods(
     ]
     if kind == "total":
         return found, notes
-    rises = _rises(found, is_rise=kind == "running_total")
+    rises = _rises(found, times.first_step, is_rise=kind == "running_total")
     if kind == "running_total_of_steps" and _has_head_start(rises):
         notes.append(
             f"its first value, {rises.pop(0).value:,.10g}, includes earlier periods, and is only "
@@ -103,7 +102,7 @@ def _expect_no_running_total(data: Sequence[Observation]) -> None:
         )
 
 
-def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
+def _rises(data: Sequence[Observation], first_step: int, *, is_rise: bool) -> list[Observation]:
     """Return the increments of a running total. Unlike its values, they are independent."""
     ordered = sorted(data, key=lambda each: each.step or 0)
     metric = ordered[0].metric
@@ -125,7 +124,7 @@ def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
             "calibrate.series=level or total"
         )
     found = []
-    first = 0
+    first = 0 if is_rise else min(first_step, ordered[0].step or 0)
     before = 0.0
     for each in ordered:
         changes = {
@@ -142,38 +141,3 @@ def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
 def _has_head_start(rises: Sequence[Observation]) -> bool:
     first, *later = (each.value / ((each.step or 0) + 1 - (each.first or 0)) for each in rises[:6])
     return bool(later) and first > HEAD_START * max(*later, 1e-300) and first > HEAD_START
-
-
-class Reader:
-    """Takes the values for some observations from a run's series."""
-
-    def __init__(self, data: Sequence[Observation]) -> None:
-        self._steps = np.array([each.step for each in data])
-        self._firsts = np.array([each.first or 0 for each in data])
-        self._is_period = np.array([each.first is not None for each in data])
-        self._is_rise = np.array([bool(each.is_rise) for each in data])
-
-    def __call__(self, series: Array, last: float) -> Array:
-        """Return a value for each; NaN where a step has none. After step `last`, nothing changes.
-
-        >>> total = Observation(metric="a", value=0, first=1, step=2)
-        >>> rise = total.model_copy(update={"is_rise": True})
-        >>> Reader([total, rise])(np.array([1.0, 3.0, 7.0]), np.inf).tolist()
-        [10.0, 6.0]
-        """
-        padded = np.concatenate([[0.0], series, [np.nan]])
-        ends, starts = (
-            np.minimum(np.minimum(steps, last + 1), len(series) + 1).astype(int)
-            for steps in (self._steps + 1, self._firsts)
-        )
-        found = padded[ends]
-        if not self._is_period.any():
-            return np.asarray(found)
-        is_lacking = ~np.isfinite(padded)
-        sums = np.where(is_lacking, 0.0, padded).cumsum()
-        n_lacking = is_lacking.cumsum()
-        is_whole = (n_lacking[ends] == n_lacking[starts]) & (ends <= len(series))
-        totals = np.where(is_whole, sums[ends] - sums[starts], np.nan)
-        with np.errstate(invalid="ignore"):  # infinite values have no rise
-            periods = np.where(self._is_rise, found - padded[starts], totals)
-        return np.where(self._is_period, periods, found)

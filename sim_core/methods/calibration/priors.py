@@ -59,10 +59,9 @@ def _expect_data_fits(config: ExperimentConfig, n_steps: int) -> None:
     data = config.calibrate.observed()
     whole = {each.metric for each in data.observations if each.step is None}
     expect_metrics(config, "calibrate.data", sorted(whole))
-    last = max(each.step or 0 for each in data.observations)
-    if 1 < n_steps <= last:  # a function of one step returns its series whole
+    if 1 < n_steps < data.n_steps:  # a function of one step returns its series whole
         raise ConfigurationError(
             f"it has {data.reading}. But the runs have only {n_steps} steps. Set "
-            f"simulation.steps={last + 1}, or set the length of a step with calibrate.per_step",
+            f"simulation.steps={data.n_steps}, or set the length of a step with calibrate.per_step",
             key="calibrate.data",
         )

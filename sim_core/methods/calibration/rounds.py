@@ -49,12 +49,13 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
     """
     fit = stored_fit(so_far.experiment, config)
     ledger = so_far.ledger
-    data = fit.data.observations
     records = so_far.records_of(range(1))
     if _has_invalid(records):
         return
     is_checked = check_data(config, ledger, fit, records)
-    has_rises = any(each.is_rise for each in data)  # one run cannot show what its series is
+    has_rises = any(
+        each.is_rise for each in fit.data.observations
+    )  # one run cannot show what its series is
     while not fit.is_done:
         asked = fit.ask()
         number = len(fit.simulated) + 1
@@ -66,7 +67,7 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
                 return
             if has_rises or not is_checked:
                 is_checked = check_data(config, ledger, fit, records) or is_checked
-            if fit.noise is None and lacks_randomness(simulated_values(ledger, records, data)):
+            if fit.noise is None and lacks_randomness(simulated_values(ledger, records, fit.data)):
                 raise ConfigurationError(NO_RANDOMNESS)
         what = "fresh runs to check the fit" if number == fit.n_rounds else "runs"
         title = f"round {number} of {fit.n_rounds}: {len(asked.draws):,} {what}"
@@ -75,7 +76,7 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
         if _has_invalid(records):
             return
         is_checked = is_checked or check_data(config, ledger, fit, records)
-        values = simulated_values(ledger, records, data)
+        values = simulated_values(ledger, records, fit.data)
         if number == 1 and not have_values(values).any():
             raise RunFailed(
                 f"all {len(values)} runs of the first round failed; first: "
@@ -123,5 +124,5 @@ def check_data(
     is_exact = any(record.details.get("uses_no_randomness") for record in finished)
     if fit.noise is None and (is_exact or config.comparison.deterministic):
         raise ConfigurationError(NO_RANDOMNESS)
-    values = simulated_values(ledger, finished, fit.data.observations)
+    values = simulated_values(ledger, finished, fit.data)
     return bool(have_values(values).any())

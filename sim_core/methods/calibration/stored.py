@@ -9,23 +9,27 @@ import numpy as np
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.calibration.calendars import unit_of
 from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.methods.calibration.fit import Fit
 from quorumlab.sim_core.methods.calibration.names import same_name
-from quorumlab.sim_core.methods.calibration.periods import Reader
+from quorumlab.sim_core.methods.calibration.reader import Reader
 from quorumlab.sim_core.methods.calibration.result import calibration_of
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.results.series.stored_series import length_of, series_of, stored_series
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings import ExperimentConfig
-from quorumlab.sim_core.settings.calibrate import Observation
+from quorumlab.sim_core.settings.calibrate import Observed
+from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.text.messages import expect_known
 
 PLACE = "calibrate.data"
 HOW_TO_CHOOSE = "To choose or rename columns, set 'calibrate.columns={COLUMN: METRIC}'"
+UNEVEN = 0.12
+"""How much the gaps of a regular clock may differ, as months do in days."""
 
 
 def stored_fit(experiment: Experiment, config: ExperimentConfig) -> Fit:
@@ -38,13 +42,14 @@ def stored_fit(experiment: Experiment, config: ExperimentConfig) -> Fit:
     )
 
 
-def simulated_values(
-    ledger: Ledger, records: Sequence[RunRecord], data: Sequence[Observation]
-) -> Array:
+def simulated_values(ledger: Ledger, records: Sequence[RunRecord], observed: Observed) -> Array:
     """Return what runs have for each observation, a row for each run; NaN where one has nothing.
 
-    A run that stops early keeps its last value.
+    Raises:
+        ConfigurationError: a run ends before the data, and `after_end` does not say what follows. Or
+            the data cannot be placed on the model's clock.
     """
+    data = observed.observations
     values = np.full((len(records), len(data)), np.nan)
     rows = {record.number: row for row, record in enumerate(records)}
     finished = [record for record in records if record.state == State.FINISHED]
@@ -52,7 +57,7 @@ def simulated_values(
     for record in with_expressions(ledger, finished, whole.values()) if whole else ():
         found = [record.metrics.get(metric) for metric in whole.values()]
         values[rows[record.number], list(whole)] = np.array(found, dtype=float)
-    if len(whole) == len(data):
+    if len(whole) == len(data) or not finished:
         return values
     stored = stored_series(ledger, finished)
     places = dict[str, list[int]]()
@@ -60,12 +65,82 @@ def simulated_values(
     for place, each in enumerate(data):
         if each.step is not None:
             places.setdefault(names[each.metric], []).append(place)
-    readers = {name: Reader([data[place] for place in own]) for name, own in places.items()}
-    for record, series in series_of(ledger, finished, list(places)):
-        last = max(length_of(record, series), 1) - 1 if record.horizon > 1 else np.inf
-        for name, own in series.items():
-            values[rows[record.number], places[name]] = readers[name](own, last)
+    axes = meanings_of(finished).axes
+    readers = {
+        name: _reader(observed, own, axes.get(name), finished[0].first_step)
+        for name, own in places.items()
+    }
+    needed = [*places, *(axes[name] for name in places if name in axes)]
+    for record, series in series_of(ledger, finished, needed):
+        n_values = max(length_of(record, series) + record.first_step, 1)
+        for name in places.keys() & series.keys():
+            own = series[name]
+            if record.horizon > 1:
+                own = np.append(own, np.full(n_values, np.nan))[:n_values]
+            clock = series.get(axes[name]) if name in axes else None
+            values[rows[record.number], places[name]] = _read(
+                readers[name], observed, record, name, own, clock
+            )
     return values
+
+
+def _is_on_clock(observed: Observed, clock: str | None) -> bool:
+    """Return whether the data's times are those of a returned clock. Otherwise its rows are steps."""
+    if clock is None or observed.timeline is None:
+        return False
+    name = own_name(clock).rpartition(".")[2]
+    units = {unit_of(name), unit_of(observed.time)} - {None, ""}
+    is_converted = observed.timeline.is_converted or len(units) > 1
+    return not is_converted or same_name(observed.time, [name]) is not None
+
+
+def _reader(observed: Observed, places: list[int], clock: str | None, first_step: int) -> Reader:
+    data = [observed.observations[place] for place in places]
+    if observed.timeline and _is_on_clock(observed, clock):
+        return Reader(data, observed.timeline.origin, observed.timeline.per_step)
+    return Reader(data, origin=first_step - observed.first_step)
+
+
+def _read(
+    reader: Reader,
+    observed: Observed,
+    run: RunRecord,
+    name: str,
+    series: Array,
+    clock: Array | None,
+) -> Array:
+    """Return the values of one series for its observations."""
+    if not observed.follows_after_end:
+        return reader(
+            series, np.where(reader.is_total, 0, series[-1]) if run.horizon > 1 else np.nan
+        )
+    axis = "step"
+    if clock is not None:
+        clock_name = run.meanings.axes[name]
+        is_on_clock = _is_on_clock(observed, clock_name)
+        gaps = np.diff(clock)
+        is_usable = (gaps >= 0).all() if is_on_clock else np.allclose(gaps, gaps[:1], rtol=UNEVEN)
+        if not is_usable or len(clock) != len(series):
+            raise ConfigurationError(
+                f"the model reports {own_name(name)} at irregular values of {own_name(clock_name)}, "
+                "so its rows are not steps",
+                key=PLACE,
+                advice=f"Give the data a column {own_name(clock_name)} with the model's own times, "
+                "and leave out calibrate.start. Those times must not fall",
+            )
+        axis, clock = (own_name(clock_name), clock) if is_on_clock else (axis, None)
+    end = len(series) - 1 if clock is None else clock[-1]
+    last = float(series[-1])
+    after_end = run.meanings.after_end_of(name) or ("zero" if last == 0 else None)
+    if after_end is None and reader.places.max() > end + reader.tolerance:
+        raise ConfigurationError(
+            f"run {run.run_id[:12]} reports no {own_name(name)} after {axis} {end:g}, but the data "
+            f"go on to {axis} {reader.places.max():g}. Afterwards it could stay at {last:g}, or be 0",
+            key=PLACE,
+            advice="Set after_end=last for a state, or after_end=zero for the amount of each step. "
+            "If the run should have gone on, let the model run longer",
+        )
+    return reader(series, {"last": last, "zero": 0.0}.get(after_end or "", np.nan), clock)
 
 
 def _series_of(metric: str, stored: Mapping[str, str]) -> str:
@@ -88,8 +163,17 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
         expect_known("series", [same_name(name, known) or name for name in series], known, PLACE)
     except ConfigurationError as error:
         raise ConfigurationError(error, advice=HOW_TO_CHOOSE) from error
-    values = simulated_values(ledger, records, data)
+    _expect_fine_clocks(ledger, records[0], fit.data)
+    values = simulated_values(ledger, records, fit.data)
     for each, column in zip(data, values.T, strict=True):
+        if each.step == 0 < fit.data.first_step and np.isnan(column).all():
+            raise ConfigurationError(
+                f"{fit.data.time} {each.time:g} is the initial state, but the model records no "
+                f"{each.metric} before its first step",
+                key=PLACE,
+                advice=f"If that row is the state after the first step, set calibrate.start={each.time:g}"
+                ". Otherwise record the initial state in a DataCollector, or remove the row",
+            )
         if each.step is not None and np.isnan(column).all() and len(records) > 1:
             raise ConfigurationError(
                 f"the model reports no {each.metric} at step {each.step} ({fit.data.time} "
@@ -105,6 +189,29 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
                 f"binomial noise needs a share from 0 to 1, but the model's {part.metric} "
                 f"is {values[:, part.columns][own][0]:g}. Report a share, or use poisson",
                 key="calibrate.noise",
+            )
+
+
+def _expect_fine_clocks(ledger: Ledger, run: RunRecord, observed: Observed) -> None:
+    """Refuse data that are more frequent than the rows of a regular log, which would be out of date."""
+    stored = stored_series(ledger, [run])
+    for metric in dict.fromkeys(each.metric for each in observed.observations):
+        clock = run.meanings.axes.get(_series_of(metric, stored))
+        if clock is None or not _is_on_clock(observed, clock):
+            continue
+        ((_, series),) = series_of(ledger, [run], [clock])
+        gaps = np.diff(series.get(clock, ()))
+        times = np.unique(
+            [each.time or 0 for each in observed.observations if each.metric == metric]
+        )
+        spacing = np.diff(times).min(initial=np.inf)
+        if len(gaps) > 1 and np.allclose(gaps, gaps[0]) and gaps[0] > (1 + UNEVEN) * spacing:
+            raise ConfigurationError(
+                f"the model reports {metric} at intervals of {gaps[0]:g} in {own_name(clock)}, but the "
+                f"data have intervals of {spacing:g}",
+                key=PLACE,
+                advice="Let the model report more often. If the data count in another unit, set "
+                "calibrate.start and calibrate.per_step",
             )
 
 
@@ -131,7 +238,7 @@ def stored_calibration(
     if not is_whole or any(record.state not in ENDED for record in records):
         return None
     fit = stored_fit(experiment, config)
-    values = simulated_values(ledger, records, fit.data.observations)
+    values = simulated_values(ledger, records, fit.data)
     while not fit.is_done:
         replicates = fit.ask().replicates
         fit.tell(values[replicates.start : replicates.stop])

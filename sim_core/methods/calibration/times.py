@@ -13,7 +13,7 @@ import pandas as pd
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.clock import Clock
 from quorumlab.sim_core.methods.calibration.weights import Array
-from quorumlab.sim_core.settings.calibrate import CalibrateConfig, SeriesKind
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig, SeriesKind, Timeline
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.dates import dates_of
 from quorumlab.sim_core.text.messages import shown
@@ -40,6 +40,9 @@ class Times:
     reading: str
     spans: list[tuple[int, int] | None]
     """For totals, the first and the last step of each row's period."""
+    first_step: int
+    """The number of the state after the model's first step."""
+    timeline: Timeline | None = None
     period: str = ""
     """The unit of the calendar that each row may stand for, if that has several steps."""
     gap: int = 1
@@ -48,7 +51,7 @@ class Times:
 
 @dataclass(frozen=True)
 class _Places:
-    """Times in steps, which need not be whole."""
+    """Times in steps since the first step, which need not be whole."""
 
     name: str
     steps: Array
@@ -58,6 +61,8 @@ class _Places:
     """Whether something other than the first row says when the first step is."""
     months: tuple[Array, Array] | None = None
     """For a calendar's months: where the period of each row begins, and where the next one does."""
+    per_step: float | None = None
+    """For times that are numbers: the length of a step."""
 
 
 def times_of(
@@ -66,18 +71,24 @@ def times_of(
     settings: CalibrateConfig,
     unit: TimeConfig,
     kinds: Collection[SeriesKind | None],
+    first_step: int,
 ) -> Times:
     """Return the steps of the rows, for series of these kinds. Without a clock, the rows are the steps.
+
+    The first row is the first step, unless the settings or a column `step` say otherwise. But a state
+    at time 0 is step 0, which is the initial state if `first_step` is 1.
 
     Raises:
         UserError: a time falls between two steps or before the first.
     """
     if clock is None:
-        numbers = range(n_rows)
-        reading = f"its rows are steps 0 to {n_rows - 1}, since no column gives times"
-        return Times("step", [*numbers], [*map(float, numbers)], reading, [(k, k) for k in numbers])
-    places = _places(clock, settings, unit)
-    steps = places.steps.round()
+        rows = range(first_step, first_step + n_rows)
+        reading = f"its rows are steps {rows[0]} to {rows[-1]}, since no column gives times"
+        return Times(
+            "step", [*rows], [*map(float, rows)], reading, [(k, k) for k in rows], first_step
+        )
+    places = _places(clock, settings, unit, first_step)
+    steps = places.steps.round() + first_step
     gaps = np.diff(np.unique(steps[~np.isnan(steps)]))
     is_even = len(gaps) > 0 and np.mean(gaps <= 1.12 * gaps.min()) > 0.7
     gap = int(gaps.min()) if is_even else 1
@@ -89,34 +100,51 @@ def times_of(
     spans: list[tuple[int, int] | None] = [None] * n_rows
     if periods is not None:
         shift = 0.0 if places.has_origin else np.nanmin(periods[0])
-        steps, firsts, ends = ((each - shift).round() for each in (steps, *periods))
+        steps, firsts, ends = (
+            (each - shift).round() + first_step for each in (places.steps.round(), *periods)
+        )
         if np.nanmin(firsts) < 0:
             raise ConfigurationError(
                 "the first period begins before the first step. Set calibrate.start"
             )
         pairs = zip(firsts, ends, strict=True)
         spans = [None if math.isnan(first) else (int(first), int(end) - 1) for first, end in pairs]
+    elif not places.has_origin and places.per_step and np.nanmin(places.shown) == 0:
+        steps -= first_step
+    timeline = None
+    if places.per_step and settings.start is None:
+        timeline = Timeline(
+            origin=np.nanmin(places.shown) - np.nanmin(steps) * places.per_step,
+            per_step=places.per_step,
+            is_converted=settings.per_step is not None or unit != TimeConfig(),
+        )
+    numbering = (
+        "Step k is the model after k steps" if first_step else "Step 0 is the model's first value"
+    )
     return Times(
         places.name,
         [None if math.isnan(step) else int(step) for step in steps],
         [None if math.isnan(time) else float(time) for time in places.shown],
-        f"{_in_words(clock, steps, spans)}. Step 0 is the model after its first step",
+        f"{_in_words(clock, steps, spans)}. {numbering}",
         spans,
+        first_step,
+        timeline,
         places.period if gap > 1 else "",
         gap,
     )
 
 
-def _places(clock: Clock, settings: CalibrateConfig, unit: TimeConfig) -> _Places:
+def _places(clock: Clock, settings: CalibrateConfig, unit: TimeConfig, first_step: int) -> _Places:
     has_words = any(isinstance(each, str) for each in (settings.per_step, settings.start))
     needs_days = has_words or (unit.unit in DAYS and settings.per_step is None)
     if clock.dates is not None and (clock.numbers is None or needs_days):
         places = _from_dates(clock, clock.dates, settings, unit)
     else:
-        places = _from_numbers(clock, settings, unit)
+        places = _from_numbers(clock, settings, unit, first_step)
     if np.isnan(places.steps).all():
         raise ConfigurationError(f"column {shown(clock.name)} has no times")
-    _expect_steps(clock, places, ROUNDED if isinstance(settings.per_step, float) else EXACT)
+    tolerance = ROUNDED if isinstance(settings.per_step, float) else EXACT
+    _expect_steps(clock, places, first_step, tolerance)
     return places
 
 
@@ -144,10 +172,12 @@ def _span(first: int, last: int) -> str:
     return f"steps {first} to {last}" if first < last else f"step {first}"
 
 
-def _expect_steps(clock: Clock, places: _Places, tolerance: float) -> None:
+def _expect_steps(clock: Clock, places: _Places, first_step: int, tolerance: float) -> None:
     known = np.unique(places.shown[~np.isnan(places.shown)])
     is_one_each = len(np.unique(places.steps[~np.isnan(places.steps)].round())) == len(known)
-    for place, text, row in zip(places.steps, clock.texts, clock.texts.index, strict=True):
+    for place, text, row in zip(
+        places.steps + first_step, clock.texts, clock.texts.index, strict=True
+    ):
         where = f"{clock.name} {text} in data row {row}"
         if place < -tolerance or math.isinf(place):
             raise ConfigurationError(f"{where} is before the first step. Set calibrate.start")
@@ -193,7 +223,9 @@ def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Ar
     return steps, steps + length
 
 
-def _from_numbers(clock: Clock, settings: CalibrateConfig, unit: TimeConfig) -> _Places:
+def _from_numbers(
+    clock: Clock, settings: CalibrateConfig, unit: TimeConfig, first_step: int
+) -> _Places:
     assert clock.numbers is not None
     times: Array = np.asarray(clock.numbers, dtype=np.float64)
     start = settings.start
@@ -203,9 +235,8 @@ def _from_numbers(clock: Clock, settings: CalibrateConfig, unit: TimeConfig) -> 
             f"column {shown(clock.name)} has numbers, so give calibrate.start and per_step as numbers"
         )
     if clock.name.lower() == "step":
-        return _Places(
-            clock.name, (times - (start or 0)) / (per_step or 1), times, "", has_origin=True
-        )
+        steps = (times - (start or 0)) / (per_step or 1) - (first_step if start is None else 0)
+        return _Places(clock.name, steps, times, "", has_origin=True, per_step=per_step or 1)
     size = 1.0 if per_step and start is not None else _size_of(unit.unit, clock, per_step)
     declared = None if unit.start is None else unit.start * size
     known = np.unique(times[~np.isnan(times)])
@@ -214,9 +245,9 @@ def _from_numbers(clock: Clock, settings: CalibrateConfig, unit: TimeConfig) -> 
     if clock.is_guessed and not per_step and unit == TimeConfig() and len(known) > 1:
         length = np.diff(known).min()
     period = clock.unit if length < 1 else ""
-    return _Places(
-        clock.name, (times - first) / length, times, period, (start, declared) != (None, None)
-    )
+    has_origin = (start, declared) != (None, None)
+    steps = (times - first) / length
+    return _Places(clock.name, steps, times, period, has_origin, per_step=length)
 
 
 def _size_of(unit: str, clock: Clock, per_step: float | None) -> float:

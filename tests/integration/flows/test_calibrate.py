@@ -126,7 +126,7 @@ def test_data_that_does_not_suit_the_model_is_named_before_the_first_round():
     write({"other.csv": "day,z\n0,1\n1,2\n", "long.csv": "day,y\n0,1\n5,2\n"})
     for model, overrides, message in [
         ("noisy", ["calibrate.data=other.csv"], "no series 'z'"),
-        ("noisy", ["calibrate.data=long.csv"], "no y at step 5"),
+        ("noisy", ["calibrate.data=long.csv"], "no y after step 4"),
         ("line", [], "not random"),
         ("pretends", [], "not random"),
     ]:
@@ -163,6 +163,53 @@ def test_dry_run_accepts_a_renamed_column():
     write({"data.csv": "day,cases\n0,1\n1,3\n2,2\n"})
     done = calibrate("line", "known", NOISE, "calibrate.columns={cases: y}", "--dry-run")
     assert done.code == 0, done.err
+
+
+AXES = """
+import mesa
+
+class Line(mesa.Model):
+    def __init__(self, a=0.0, b=0.0, rng=None):
+        super().__init__(rng=rng)
+        self.y, self.b = a, b
+        self.datacollector = mesa.DataCollector({"y": "y"})
+        self.datacollector.collect(self)
+
+    def step(self):
+        self.y += self.b
+        self.datacollector.collect(self)
+
+def log(a=0.0, b=0.0):
+    times = [0, 0.3, 1, 1.5, 2, 2.1, 2.2, 3, 4]
+    return {"time": times, "y": [a + b * t for t in times]}
+
+def short(a=0.0, b=0.0):
+    return {"y": [a + b * t for t in range(4)]}
+"""
+
+
+@pytest.mark.parametrize("model", ["Line", "log"])
+def test_data_meet_the_models_own_axis(model):
+    write({"m.py": AXES})
+    done = calibrate(model, "e", NOISE, "calibrate.runs=300")
+    assert done.code == 0, done.err
+    slope, start = np.polyfit(range(5), Y, 1)
+    assert quorumlab.load("e").estimates["mean"].tolist() == pytest.approx([start, slope], abs=0.2)
+
+
+def test_data_after_the_end_of_a_run_need_after_end():
+    write({"m.py": AXES})
+    refused = calibrate("short", "e", NOISE, "calibrate.runs=300")
+    assert (refused.code, "after_end=last" in refused.err, "after_end=zero" in refused.err) == (
+        2,
+        True,
+        True,
+    )
+    done = calibrate("short", "e", NOISE, "calibrate.runs=300", "after_end=last")
+    assert done.code == 0, done.err
+    slope, start = np.polyfit([0, 1, 2, 3, 3], Y, 1)
+    assert quorumlab.load("e").estimates["mean"].tolist() == pytest.approx([start, slope], abs=0.2)
+    assert "after_end" in calibrate("short", "e", NOISE, "calibrate.runs=400", "after_end=zero").err
 
 
 VISITS = """

@@ -5,7 +5,7 @@ import pandas as pd
 
 from quorumlab.sim_core.methods.calibration.data import observed_in
 from quorumlab.sim_core.methods.calibration.fit import Fit
-from quorumlab.sim_core.methods.calibration.periods import Reader
+from quorumlab.sim_core.methods.calibration.reader import Reader
 from quorumlab.sim_core.methods.calibration.result import calibration_of
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig, Observation, Observed
 from quorumlab.sim_core.settings.experiment import TimeConfig
@@ -131,7 +131,7 @@ def coverage_of_totals(series, n_trials, runs):
         while not fit.is_done:
             rows = daily(pd.DataFrame(fit.ask().draws).to_numpy())
             rows = rows.cumsum(axis=1) if series == "running_total" else rows
-            fit.tell(np.array([reader(row, np.inf) for row in rows]))
+            fit.tell(np.array([reader(row) for row in rows]))
         found = calibration_of(fit, [])
         hits.append(_covered(found, truth[0]))
     return np.mean(hits, axis=0)

@@ -10,7 +10,7 @@ from hydra.core.override_parser.overrides_parser import OverridesParser
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.methods.calibration.data import observed_in
-from quorumlab.sim_core.methods.calibration.periods import Reader
+from quorumlab.sim_core.methods.calibration.reader import Reader
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig, Observation
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.formats import read_cells
@@ -19,10 +19,10 @@ DAYS = [date(2020, 2, 27) + timedelta(days) for days in (0, 1, 3, 4)]
 REGIONS = "day,Region,a|1,north,18|1,New York,31|2,north,22|2,New York,27"
 
 
-def observed(text, unit="step", **settings):
+def observed(text, unit="step", first_step=0, **settings):
     config = CalibrateConfig(data="data.csv", factors={"a": [1, 2]}, **settings)
     cells = read_cells(text.replace("|", "\n").encode()).with_every_row()
-    return observed_in(cells, config, TimeConfig(unit=unit))
+    return observed_in(cells, config, TimeConfig(unit=unit), first_step)
 
 
 def read(text, unit="step", **settings):
@@ -253,13 +253,32 @@ def test_totals_that_may_end_at_their_step_are_refused():
     ]
 
 
-def test_run_that_has_stopped_keeps_its_level_and_adds_nothing():
+def test_after_its_end_a_run_has_only_the_value_that_is_given():
     level = Observation(metric="a", value=0, step=4)
     total = level.model_copy(update={"first": 2})
     reader = Reader([level, total, total.model_copy(update={"is_rise": True})])
     series = np.array([1.0, 2.0, 4.0, 8.0])
-    assert reader(series, 3).tolist() == [8, 12, 6]
-    assert np.isnan(reader(series, np.inf)).all()
+    assert reader(series, 8).tolist() == [8, 4 + 8 + 8, 8 - 2]
+    assert reader(series, 0).tolist()[:2] == [0, 4 + 8]
+    assert np.isnan(reader(series)).all()
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "steps"),
+    [
+        ("day,a|0,5|1,3|2,4", {}, [0, 1, 2]),
+        ("day,a|1,5|2,3|3,4", {}, [1, 2, 3]),
+        ("year,a|1990,5|1991,3", {}, [1, 2]),
+        ("year,a|1990,5|1991,3", {"start": 1991}, [0, 1]),
+        ("day,a|0,5|1,3", {"start": 0}, [1, 2]),
+        ("step,a|0,5|4,3", {}, [0, 4]),
+        ("a|5|3", {}, [1, 2]),
+        ("day,a|0,5|7,3", {"series": "total"}, [(1, 7), (8, 14)]),
+        ("day,a|1,5|2,7", {"series": "running_total_of_steps"}, [(1, 1), (2, 2)]),
+    ],
+)
+def test_rows_have_the_step_numbers_of_a_stepped_model(text, settings, steps):
+    assert [step for step, _ in read(text, first_step=1, **settings)] == steps
 
 
 def test_account_names_what_was_converted_and_left_out():
