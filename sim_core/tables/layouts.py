@@ -15,6 +15,7 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
+from quorumlab.sim_core.model_process.reading.clocks import WORDS as CLOCK_WORDS
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.sim_core.tables.cells import folded
 
@@ -28,10 +29,7 @@ RUNS = (
 )
 """These columns tell runs apart, but equal numbers do not imply shared random numbers."""
 STEPS = r"\[step\]|(_|global_|time_?)?step|epoch|tick|generation|training_iteration"
-COUNTERS = (
-    r"(.*/)?(iter(ation)?s?|episodes?|round|cycle|t|(sim_?)?time|hour|day|week|month|year|period"
-    r"|(total_)?(time_?)?steps|ticks)"
-)
+COUNTERS = rf"(.*/)?({CLOCK_WORDS}|iter(ation)?s?|episodes|cycle|(total_)?(time_?)?steps|ticks)"
 """These columns may count steps, but they may also count replicates, or be a result."""
 BEINGS = (
     "customer|patient|person|individual|household|passenger|client|user|agent|turtle|entity|animal"

@@ -81,7 +81,6 @@ def _of_several_rows(
         _expect_one_row(frame, [*keys, step])
     last = pd.Series(at).groupby(run).idxmax().to_numpy(dtype=np.int64)
     ends = at[last]
-    horizon = int(at.max()) + 1
     members = listed(reading.members) or "its rows"
     what = f"one run is all rows with the same {listed(keys)}" if keys else "the table is one run"
     notes = [
@@ -135,8 +134,6 @@ def _of_several_rows(
             continue
         found = [expression.evaluate(own, steps) for own, steps in series]
         values[metric] = np.array(found, dtype=np.float64).tolist()
-        if expression.carries_forward(int(ends.min()) + 1, horizon):
-            notes.append(f"in {metric}, runs that stopped early keep their last value")
     n_early = int((ends < ends.max()).sum())
     if courses and 0 < 2 * n_early <= len(ends):
         text = (
