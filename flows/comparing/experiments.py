@@ -20,6 +20,7 @@ from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.earlier.numbering import renumbered
 from quorumlab.sim_core.ledger.progress import model_versions
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
@@ -200,6 +201,7 @@ def compare_experiments(
     report = page.comparison
     title = ", ".join(names)
     assert report is not None
+    notes += _check_numbering(runs, report)
     notes += [*_caveats(selected_records, report), *table_notes]
     warnings = run_warnings(selected_records, is_exact=question.is_deterministic)
     page = replace(page, warnings=warnings, footnotes=notes)
@@ -221,6 +223,26 @@ def compare_experiments(
         write_report(subject, figures.pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": metadata, "notes": notes}
+
+
+def _check_numbering(runs: Mapping[str, Sequence[RunRecord]], report: Report) -> list[str]:
+    """Return a note if the experiments number their steps differently.
+
+    Raises:
+        UserError: a compared metric depends on that.
+    """
+    examples = {name: run for name, own in runs.items() for run in own if run.metrics}
+    metrics = dict.fromkeys(each.metric for each in report.verdicts.comparisons)
+    if shifted := renumbered(metrics, [(run.meanings, run.details) for run in examples.values()]):
+        raise UserError(
+            f"{listed(shifted)} cannot be compared, because {listed(list(examples))} number their "
+            "steps differently. Releases up to 0.9.0 called the first step 0, and ignored a returned "
+            "clock. Run the earlier study again, or choose final values with --metric"
+        )
+    earlier = [name for name, run in examples.items() if not run.first_step]
+    if 0 < len(earlier) < len(examples):
+        return [f"the first step is step 0 in {listed(earlier)}, and step 1 in the others"]
+    return []
 
 
 def _relabelled(records: Sequence[RunRecord], prefix: str) -> Sequence[RunRecord]:

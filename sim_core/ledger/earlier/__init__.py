@@ -13,6 +13,7 @@ studies and scripts must use today's names. Changes of the tables are in `../dat
 | `encodings` | parameter files and templates that are not UTF-8 | up to 0.8.0 |
 | `seeding` | runs without a binding, or whose generators all had one seed | 0.1.0 and 0.2.0 |
 | `rounding` | calibrations and sensitivity designs with fewer digits | 0.3.0 |
+| `numbering` | runs whose step 0 is the state after the first step, for comparisons | up to 0.9.0 |
 | `plain_warnings` | warnings that are sentences, without a code | up to 0.3.0 |
 | `result_files` | folders of results without the hashes of their files | up to 0.3.0 |
 | `releases` | runs of users' models that get a warning about known faults | up to 0.7.0 |
