@@ -185,7 +185,7 @@ def _execute_and_compare(
                 comparison = _compare_run(
                     ledger, row, item, series.pop(row.run_key), has_series=has_series
                 )
-                agreement, explanation = verdict_of(comparison)
+                agreement, explanation = verdict_of(comparison, row.details.get("first_step", 0))
                 yield agreement, row, explanation
 
 
@@ -210,11 +210,11 @@ def _compare_run(
     return compare_contents(old, new, ROUNDING, old_is_stored=True)
 
 
-def verdict_of(found: RunComparison) -> tuple[Agreement, str]:
+def verdict_of(found: RunComparison, first_step: int = 0) -> tuple[Agreement, str]:
     """Return how well a repeated run agrees with the stored run, and an explanation.
 
     The explanation describes the first difference that exceeds rounding. If there is none, it
-    describes the first rounding difference.
+    describes the first rounding difference. `first_step` is the number of the series' first step.
     """
     if found.agreement == Agreement.NOT_COMPARED:
         return found.agreement, "it has no metric and no table. Written files are not compared"
@@ -229,5 +229,5 @@ def verdict_of(found: RunComparison) -> tuple[Agreement, str]:
     agreement = Agreement.EQUAL_WITHIN_ROUNDING if worst.is_rounding else Agreement.DIFFERENT
     if worst.part is Part.TABLE:
         return agreement, f"its table {worst.name} differs"
-    step = "" if worst.index is None else f" at step {worst.index}"
+    step = "" if worst.index is None else f" at step {worst.index + first_step}"
     return agreement, f"{worst.name}{step} was {worst.old}, and is {worst.new}"

@@ -109,7 +109,7 @@ class Check:
         if self.own.table == RUNS:
             return values
         if self.own.table == STEPS:
-            return f"step {value('step')} (from 0): {values}"
+            return f"step {value('step')}: {values}"
         where = ", ".join(f"{name} {value(name)}" for name in PLACES if name in part.rows)
         if not where:
             where = f"row {part.rows.index[position]} (from 0)"

@@ -133,6 +133,7 @@ def _steps(
 ) -> Iterator[tuple[int, pd.DataFrame]]:
     """Yield the ID and the step table of each run.
 
+    It has the steps of `Results.steps`, with step 0 if the initial state has all series in `wanted`.
     If the model is a function, the table is as long as the longest series in `wanted`.
     """
     horizons = {run.id: run.horizon for run in runs}
@@ -143,14 +144,20 @@ def _steps(
             rows = step_metrics[(step_metrics["run"] == run_id) & (step_metrics["step"] < horizon)]
             yield run_id, rows.drop(columns="run").sort_values("step", ignore_index=True)
         return
-    lengths = {run.id: run.details.get(LENGTH) for run in runs}
+    details = {run.id: run.details for run in runs}
     for run_id, stored in read_series(ledger, horizons):
         series = under_own_names(stored, ["step"])
         wanted_series = [values for name, values in series.items() if name in wanted]
-        n = lengths[run_id]
+        n = details[run_id].get(LENGTH)
         n = max(map(len, wanted_series or series.values()), default=0) if n is None else n
         padded = {k: np.append(values, np.full(n, np.nan))[:n] for k, values in series.items()}
-        yield run_id, pd.DataFrame({"step": np.arange(n), **padded})
+        steps = np.arange(n) + details[run_id].get("first_step", 0)
+        initial = under_own_names(details[run_id].get("initial_state", {}), ["step"])
+        # A series that begins with the first step must not count as missing at step 0.
+        if initial and initial.keys() >= series.keys() & set(wanted):
+            padded = {k: np.append(initial.get(k, np.nan), values) for k, values in padded.items()}
+            steps = np.append(0, steps)
+        yield run_id, pd.DataFrame({"step": steps, **padded})
 
 
 def _opened(ledger: Ledger, run: RunRow, name: str) -> pq.ParquetFile:

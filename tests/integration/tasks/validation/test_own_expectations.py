@@ -68,7 +68,7 @@ def test_failure_names_run_step_and_value_in_any_batch(check, monkeypatch, at_on
     assert found == {1: "step 2, agent 1: price is -1 (and 1 more)"}
     assert (rule.rows, rule.reason) == (14, "no rows to check in 2 of 8 runs")
     _, found = check("steps", "column_values_to_be_between", column="stock", min_value=0)
-    assert found == {2: "step 1 (from 0): stock is -1.0", 3: "step 1 (from 0): stock is -2.0"}
+    assert found == {2: "step 1: stock is -1.0", 3: "step 1: stock is -2.0"}
 
 
 @pytest.mark.parametrize(
