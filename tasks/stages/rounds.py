@@ -28,7 +28,7 @@ from quorumlab.sim_core.results.outcomes.named import expect_outcomes
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.series.stored_series import stored_series
 from quorumlab.sim_core.results.stored_runs import run_records
-from quorumlab.sim_core.results.tables.dictionaries import may_need_larger_runs
+from quorumlab.sim_core.results.tables.containers import may_need_larger_runs
 from quorumlab.sim_core.results.tables.within_checks import expect_compared_rows, expect_rows
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import State

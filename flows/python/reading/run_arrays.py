@@ -3,21 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from warnings import warn
 
 import numpy as np
 import pandas as pd
+import pyarrow as pa
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.results.tables.run_tables import Part, RunTables
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.records.checks import check_file
-from quorumlab.sim_core.runs.records.stored import arrays_of, descriptions, fingerprints
+from quorumlab.sim_core.runs.records.stored import (
+    arrays_of,
+    descriptions,
+    fingerprints,
+    is_in_empty,
+)
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed, shown
 
@@ -32,12 +40,20 @@ def arrays_frame(
 ) -> pd.DataFrame:
     """Return a row for each finished run of some points, with its factors and its array.
 
+    Nested lists are stacked, and an empty container gives an empty array.
+
     Raises:
-        UserError: no run has such an array.
+        UserError: no run has such an array, or its nested lists are ragged.
         WorkspaceError: a file is missing or damaged.
     """
     finished = [run for run in whole_runs(records) if run.state == State.FINISHED]
-    rows = [row for row, run in enumerate(finished) if name in arrays_of(run.details)]
+    tables = _nested_lists(workspace, finished, name)
+    parts = {part.run.number: part for part in tables.parts} if tables else {}
+    rows = [
+        row
+        for row, run in enumerate(finished)
+        if name in arrays_of(run.details) or run.number in parts or is_in_empty(run.details, name)
+    ]
     if not rows:
         raise _no_such_array(finished, name)
     is_wanted = [points is None or run.label in points for run in finished]
@@ -48,7 +64,11 @@ def arrays_frame(
     arrays = np.empty(len(rows), dtype=object)
     with many_reads():
         for place, row in enumerate(rows):
-            arrays[place] = _read(files, finished[row], name)
+            run = finished[row]
+            if tables and run.number in parts:
+                arrays[place] = _stack(tables, parts[run.number])
+            else:
+                arrays[place] = _read(files, run, name)
     runs = _columns_of_runs(Frame(finished)).take(rows).reset_index(drop=True)
     return runs.assign(**{ARRAY: arrays})
 
@@ -63,7 +83,33 @@ def _columns_of_runs(frame: Frame) -> pd.DataFrame:
     return pd.concat([runs, plain], axis=1)
 
 
+def _nested_lists(workspace: Path, runs: Sequence[RunRecord], name: str) -> RunTables | None:
+    """Return the tables of that name, if their only column holds lists."""
+    if not any(name in descriptions(run.details) for run in runs):
+        return None
+    tables = RunTables(workspace, runs, name)
+    is_nested = tables.schema.names[1:] == ["value"] and pa.types.is_list(tables.schema.types[1])
+    return tables if is_nested else None
+
+
+def _stack(tables: RunTables, part: Part) -> NDArray[Any]:
+    try:
+        array = np.array(tables.read(part, ["value"])["value"].to_pylist())
+    except ValueError:
+        raise UserError(
+            f"{shown(tables.name)} is no array, because its lists differ in length "
+            f"in the run {part.run.run_id[:12]}",
+            subjects=(tables.name,),
+            advice=f"Read it with table({tables.name!r}), which has a row for each list",
+        ) from None
+    with suppress(TypeError, ValueError):  # a missing number becomes NaN
+        return array.astype(float) if array.dtype == object else array
+    return array
+
+
 def _read(files: RunFiles, run: RunRecord, name: str) -> NDArray[Any]:
+    if name not in arrays_of(run.details):
+        return np.empty(0)
     folder = files.of(run.run_id, run.horizon, run.stored.attempt)
     file = check_file(folder, name, fingerprints(run.details)[name])
     return file.read_array(is_mapped=arrays_of(run.details)[name].n_bytes > MAPPED_BYTES)

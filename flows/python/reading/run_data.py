@@ -61,6 +61,7 @@ class RunData:
 
         Args:
             name: `"agents"`, `"model"`, or the name of a table that the model fills or returns.
+                A dictionary gives the columns `key` and `value`.
             columns: The columns to read. The default is all columns.
             points: The labels of the points to read. The default is all points.
             steps: The step or steps to read, as the model numbers them. -1 means the last step of
@@ -94,7 +95,7 @@ class RunData:
         """Return a row for each finished run, with one of its arrays in the column `array`.
 
         The other columns identify the run, as in `table`. Each array has the shape and the type
-        that the model gave it.
+        that the model gave it. Nested lists are stacked into an array.
 
         Args:
             name: The name under which the model or a reporter returns the array, or its name in
@@ -102,7 +103,7 @@ class RunData:
             points: The labels of the points to read. The default is all points.
 
         Raises:
-            UserError: The array or a point does not exist.
+            UserError: The array or a point does not exist, or nested lists differ in length.
 
         Examples:
             >>> from pathlib import Path

@@ -52,7 +52,7 @@ from quorumlab.sim_core.results.records.record import (
     with_metrics,
 )
 from quorumlab.sim_core.results.records.state_counts import unseen_counts, with_all_states
-from quorumlab.sim_core.results.tables.dictionaries import may_need_larger_runs
+from quorumlab.sim_core.results.tables.containers import may_need_larger_runs
 from quorumlab.sim_core.runs.points.derived import ABSENT
 from quorumlab.sim_core.settings.metrics.arithmetic import Formula, Undefined, parse_formula
 from quorumlab.sim_core.settings.metrics.expressions import (

@@ -1,8 +1,8 @@
-"""Read one table of many runs, a run at a time."""
+"""Read one table of many runs, a batch of runs at a time."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -16,20 +16,19 @@ from numpy.typing import NDArray
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
-from quorumlab.sim_core.results.tables.entries import entries_of
+from quorumlab.sim_core.results.tables.containers import dictionary_keys
+from quorumlab.sim_core.results.tables.joined import FEWEST_JOINED, JoinedCopies, join_key
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.checks import check_file
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed, is_number
 from quorumlab.sim_core.runs.records.stored import (
-    EMPTY,
-    EMPTY_DICTIONARIES,
     FINAL_AGENTS,
-    SMALL,
     Description,
     Fingerprint,
     arrays_of,
     descriptions,
+    is_in_empty,
     table_file,
 )
 from quorumlab.sim_core.runs.run_row import State
@@ -37,6 +36,13 @@ from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 LAST = -1
 """In a list of steps, this stands for each run's last collection."""
+WHOLE_RESULT = "result"
+"""The name of a table that is all that a call has returned."""
+DICTIONARY = pa.schema({"replicate": pa.int64(), "key": pa.string(), "value": pa.float64()})
+BATCH_ROWS = 25_000
+"""A batch ends with the run that fills it to this size."""
+LEAST_ROWS = 250
+"""A run counts with at least this many rows, which limits the number of runs in a batch."""
 
 
 class Part(NamedTuple):
@@ -46,7 +52,16 @@ class Part(NamedTuple):
     file: StoredFile
     stored: Description
     is_from_metrics: bool = False
-    """Whether the run has a small dictionary in place of the file, see `dictionaries.py`."""
+    """Whether the run has a dictionary of metrics in place of the file."""
+
+
+class Batch(NamedTuple):
+    """The tables of consecutive runs, as one."""
+
+    parts: Sequence[Part]
+    rows: pa.Table
+    ends: NDArray[np.int64]
+    """The row after the last one of each part."""
 
 
 def table_names(records: Iterable[RunRecord]) -> list[str]:
@@ -75,41 +90,44 @@ class RunTables:
         self.parts = list[Part]()
         self.lacking = list[RunRecord]()
         self.empty: list[RunRecord] = []
-        """Runs that returned an empty list or dictionary instead of the table."""
+        """Runs that returned an empty container instead of the table."""
+        self._copies = JoinedCopies(workspace)
         files = RunFiles(workspace)
         for run in (record for record in whole_runs(records) if record.state == State.FINISHED):
             run_tables = descriptions(run.details)
-            if name in run.details.get(SMALL, ()):
-                folder = files.of(run.run_id, run.horizon, run.stored.attempt)
-                file = StoredFile(folder, table_file(name, [*run_tables, name]))
-                entries = Description(len(run.details[SMALL][name]), "", "", None)
-                self.parts.append(Part(run, file, entries, is_from_metrics=True))
-            elif name in run_tables:
+            folder = files.of(run.run_id, run.horizon, run.stored.attempt)
+            if name in run_tables:
                 final = name.removesuffix("agents") + FINAL_AGENTS
                 key = final if at_end and final in run_tables else name
-                folder = files.of(run.run_id, run.horizon, run.stored.attempt)
                 self.parts.append(
                     Part(run, StoredFile(folder, table_file(key, run_tables)), run_tables[key])
                 )
-            elif name in (*run.details.get(EMPTY, ()), *run.details.get(EMPTY_DICTIONARIES, ())):
+            elif is_in_empty(run.details, name):
                 self.empty.append(run)
+            elif keys := dictionary_keys(run, name):
+                file = StoredFile(folder, table_file(name, [*run_tables, name]))
+                entries = Description(len(keys), "", "", None)
+                self.parts.append(Part(run, file, entries, is_from_metrics=True))
             else:
                 self.lacking.append(run)
-        if self.empty and not (self.parts or self.lacking):
-            raise UserError(f"the table {shown(name)} is empty in all runs", subjects=(name,))
-        if not self.parts and any(name in arrays_of(run.details) for run in self.lacking):
+        built = [part.run for part in self.parts if part.is_from_metrics]
+        if built and any(each.names != DICTIONARY.names for each in self._schemas.values()):
+            self.parts = [part for part in self.parts if not part.is_from_metrics]
+            self.lacking += built
+        if self.parts or self.empty:
+            return
+        if any(name in arrays_of(run.details) for run in self.lacking):
             raise UserError(
                 f"{shown(name)} is an array, and no table",
                 subjects=(name,),
                 advice=f"Read it with results.arrays({name!r})",
             )
-        if not self.parts:
-            raise UserError(
-                f"no finished run has the table {shown(name)}. They have: {listed(table_names(self.lacking)) or 'none'}",
-                subjects=(name,),
-                advice="For agents without reporters, set 'collect.attributes=[agents.NAME]'. "
-                "Runs from before quorumlab 0.4.0 have no tables: run them again with fresh=true",
-            )
+        raise UserError(
+            f"no finished run has the table {shown(name)}. They have: {listed(table_names(self.lacking)) or 'none'}",
+            subjects=(name,),
+            advice="For agents without reporters, set 'collect.attributes=[agents.NAME]'. "
+            "Runs from before quorumlab 0.4.0 have no tables: run them again with fresh=true",
+        )
 
     @cached_property
     def _schemas(self) -> dict[str, pa.Schema]:
@@ -120,17 +138,15 @@ class RunTables:
         return schemas
 
     @cached_property
-    def _from_metrics(self) -> dict[int, pa.Table]:
-        """The tables of the runs with a small dictionary, by the run's number."""
-        like = common_schema(self._schemas.values())
-        runs = (part.run for part in self.parts if part.is_from_metrics)
-        return {run.number: entries_of(run, self.name, like) for run in runs}
-
-    @cached_property
     def schema(self) -> pa.Schema:
         """The columns of all runs."""
-        made = {table.schema: None for table in self._from_metrics.values()}
-        return common_schema([*self._schemas.values(), *made])
+        built = [DICTIONARY] if any(part.is_from_metrics for part in self.parts) else []
+        return common_schema([*self._schemas.values(), *built, pa.schema([DICTIONARY.field(0)])])
+
+    @property
+    def has_steps(self) -> bool:
+        """Whether the table is collected step by step."""
+        return any(part.stored.last_step is not None for part in self.parts[:1])
 
     def columns_of(self, part: Part) -> list[str]:
         """Return the columns that a run's file has."""
@@ -159,13 +175,12 @@ class RunTables:
         self, part: Part, columns: Iterable[str] | None = None, steps: Iterable[float] | None = None
     ) -> pa.Table:
         """Return some columns and steps of a run's table, converted to the common types."""
-        names = self.schema.names if columns is None else list(dict.fromkeys(columns))
-        schema = pa.schema(map(self.schema.field, names))
+        schema = self._schema_of(columns)
         if part.is_from_metrics:
-            return conformed(self._from_metrics[part.run.number], schema)
+            return conformed(_dictionary_table(part.run, self.name), schema)
         stored_names = self._schemas[part.stored.schema].names
         with pq.ParquetFile(self.checked(part).source(), pre_buffer=False) as file:
-            wanted = [name for name in stored_names if name in names]
+            wanted = [name for name in stored_names if name in schema.names]
             if steps is None or not part.stored.rows:
                 table = file.read(wanted, use_threads=False)
             else:
@@ -173,9 +188,44 @@ class RunTables:
                 table = _at_steps(file, wanted, np.array(kept, dtype=float))
         return conformed(table, schema)
 
+    def _schema_of(self, columns: Iterable[str] | None) -> pa.Schema:
+        if columns is None:
+            return self.schema
+        return pa.schema(map(self.schema.field, dict.fromkeys(columns)))
+
+    def batches(
+        self, columns: Iterable[str] | None = None, *, only_last: bool = False
+    ) -> Iterator[Batch]:
+        """Yield some columns of all runs, from joined copies where these exist.
+
+        With `only_last`, each run gives only its last collection.
+        """
+        schema = self._schema_of(columns)
+        needed = list(dict.fromkeys([*schema.names, *(["step"] if only_last else [])]))
+        for parts in in_batches(self.parts):
+            key = self.join_key(parts)
+            rows = self._copies.read(key, needed) if key else None
+            if rows is None:
+                own = [self.read(p, schema.names, [LAST] if only_last else None) for p in parts]
+                yield Batch(parts, pa.concat_tables(own), np.cumsum(list(map(len, own))))
+                continue
+            sizes = [part.stored.rows for part in parts]
+            ends = np.cumsum(sizes)
+            if only_last:
+                last = np.array([part.stored.last_step for part in parts], dtype=float)
+                kept = np.flatnonzero(rows["step"].to_numpy() == last.repeat(sizes))
+                rows, ends = rows.take(kept), kept.searchsorted(ends)
+            yield Batch(parts, conformed(rows, schema), ends)
+
+    def join_key(self, parts: Sequence[Part]) -> str | None:
+        """Return the key of a batch's joined copy, or None if such a batch gets no copy."""
+        if len(parts) < FEWEST_JOINED or any(part.is_from_metrics for part in parts):
+            return None
+        return join_key(self.schema, (part.stored.sha256 for part in parts))
+
     @cached_property
     def _frame(self) -> Frame:
-        return Frame([part.run for part in self.parts])
+        return Frame([part.run for part in self.parts] or self.empty)
 
     @cached_property
     def of_runs(self) -> pd.DataFrame:
@@ -203,14 +253,15 @@ class RunTables:
         Raises:
             UserError: there is no such column, or the table has no steps.
         """
-        has_steps = self.parts[0].stored.last_step is not None
         table_columns = self.schema.names[1:]
         factors = self._factors()
+        if not self.parts:  # an empty container has any column
+            return pd.concat([self.of_runs[:0], pd.DataFrame(columns=columns), factors[:0]], axis=1)
         expect_known("column", columns or (), [*table_columns, *self.of_runs, *factors])
-        if steps is not None and not has_steps:
+        if steps is not None and not self.has_steps:
             raise UserError(f"the table {self.name} is not collected by step. Leave out steps")
         if columns is not None:
-            keys = ["step", "agent", "agent_type"] if has_steps else []
+            keys = ["step", "agent", "agent_type"] if self.has_steps else []
             table_columns = [name for name in (*keys, *columns) if name in table_columns]
         indices = [
             index
@@ -233,6 +284,24 @@ class RunTables:
         named = {key: pd.Categorical(runs[key], runs[key].unique()) for key in ("run_id", "label")}
         run_columns: pd.DataFrame = runs.assign(**named).loc[rows].reset_index(drop=True)
         return pd.concat([run_columns, data, factors.take(rows).reset_index(drop=True)], axis=1)
+
+
+def in_batches(parts: Sequence[Part]) -> Iterator[Sequence[Part]]:
+    """Yield the parts of each batch."""
+    first = 0
+    n_rows = 0
+    for end, part in enumerate(parts, 1):
+        n_rows += max(LEAST_ROWS, part.stored.rows)
+        if n_rows >= BATCH_ROWS or end == len(parts):
+            yield parts[first:end]
+            first = end
+            n_rows = 0
+
+
+def _dictionary_table(run: RunRecord, name: str) -> pa.Table:
+    keys = dictionary_keys(run, name)
+    values = [run.metrics[f"{name}.{key}"] for key in keys]
+    return pa.table([[run.replicate] * len(keys), keys, values], schema=DICTIONARY)
 
 
 def columns_of_run(

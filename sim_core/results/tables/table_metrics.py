@@ -11,8 +11,10 @@ metric.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -22,10 +24,11 @@ import pyarrow.compute as pc
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_interface.simulation import Metrics
-from quorumlab.sim_core.results.records.record import RunRecord, with_metrics
-from quorumlab.sim_core.results.tables.run_tables import LAST, Part, RunTables, table_names
+from quorumlab.sim_core.results.records.record import RunRecord, whole_runs, with_metrics
+from quorumlab.sim_core.results.tables.lookups import is_counter, labels_in, look_up
+from quorumlab.sim_core.results.tables.run_tables import Batch, Part, RunTables, table_names
 from quorumlab.sim_core.runs.records.schemas import is_number
-from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
+from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS, is_in_empty
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import (
     IN_GROUP,
@@ -39,7 +42,10 @@ from quorumlab.sim_core.settings.metrics.names import PREFIX
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 SUMMARY = re.compile(rf"(.+)\.(mean|min|max|median|sum|std|count|{PERCENTILE})", re.DOTALL)
+KEY = re.compile(r"\w+(\.\w+)+")
 KEYS = ("replicate", "step", "agent", "agent_type")
+TOTALS = ("count", "sum")
+"""The functions that are 0 without rows."""
 MAX_GROUPS = 30
 MAX_BY_DEFAULT = 3
 
@@ -54,14 +60,19 @@ class TableMetric(NamedTuple):
     over_steps: Expression | None = None
     """If set, `function` gives a value for each step, and this expression reduces those values."""
 
+    @property
+    def columns(self) -> list[str]:
+        """The columns that the metric reads."""
+        return [self.function.series, *(column for column, _ in self.where)]
 
-def last_rows(table: RunTables, part: Part, columns: Iterable[str]) -> pa.Table:
-    """Return the agents of a run's last collection, or all rows of any other table."""
-    return table.read(part, columns, [LAST] if _has_agents(table) else None)
+
+def _last_rows(table: RunTables, columns: Iterable[str]) -> Iterator[Batch]:
+    """Yield the agents of each run's last collection, or all rows of any other table."""
+    return table.batches(columns, only_last=_has_agents(table))
 
 
 def _has_agents(table: RunTables) -> bool:
-    return table.parts[0].stored.last_step is not None and "agent_type" in table.schema.names
+    return table.has_steps and "agent_type" in table.schema.names
 
 
 def _has_history(table: RunTables) -> bool:
@@ -72,23 +83,8 @@ def _has_all_steps(part: Part) -> bool:
     return bool(part.run.config.get("collect", {}).get("every") == 1 or not part.stored.last_step)
 
 
-def groups_in(column: pa.ChunkedArray) -> Any:
-    """Return the group of each row as a string, or None."""
-    coded = column.combine_chunks().dictionary_encode(null_encoding="encode")
-    texts = list(map(_group_of, coded.dictionary.to_pylist()))
-    return np.array(texts, dtype=object)[coded.indices.fill_null(0).to_numpy()]
-
-
-def _group_of(value: object) -> str | None:
-    if value is None or value != value:  # NaN differs from itself
-        return None
-    if isinstance(value, float):
-        return str(value).removesuffix(".0")
-    return str(value)
-
-
 def _as_group(text: str, kind: pa.DataType) -> str:
-    """Convert a value that the user has typed to the form that `groups_in` produces."""
+    """Convert a value that the user has typed to the form that `labels_in` produces."""
     if pa.types.is_boolean(kind):
         return {"0": "False", "1": "True"}.get(text, text.capitalize())
     return re.sub(r"(\.\d*[1-9])0+$|\.0*$", r"\1", text) if is_number(kind) else text
@@ -103,14 +99,10 @@ class TableMetrics:
         self._known_groups: dict[tuple[str, str], set[str | None]] = {}
         names = table_names(run for run in records if run.state == State.FINISHED)
         self._tables = {name: RunTables(workspace, records, name, at_end=True) for name in names}
+        self._dictionaries: dict[str, RunTables] = {}
 
-    def parse(self, text: str) -> TableMetric | None:
-        """Return the metric of that name, or None if no table has its column.
-
-        Raises:
-            UserError: several tables have the column, the column is not numeric, or the group is
-                not a column.
-        """
+    def _split(self, text: str) -> tuple[str, Expression | None, re.Match[str] | None]:
+        """Return a metric's name without its group, its function, and the match of the group."""
         columns = {
             re.escape(column) for table in self._tables.values() for column in table.schema.names
         }
@@ -119,11 +111,21 @@ class TableMetrics:
         name = grouped[1] if grouped else text
         summary = SUMMARY.fullmatch(name)
         function = Expression(summary[2], summary[1]) if summary else parse_expression(name)
+        return name, function, grouped
+
+    def parse(self, text: str) -> TableMetric | None:
+        """Return the metric of that name, or None if no table has its column.
+
+        Raises:
+            UserError: several tables have the column, the column is not numeric, or the group is
+                not a column.
+        """
+        name, function, grouped = self._split(text)
         if function is None or function.window or function.is_step or function.clock:
             return None
         over_steps = None
         inner = SUMMARY.fullmatch(function.series)
-        if not summary and inner and self._place_of(function.series) is None:
+        if inner and not SUMMARY.fullmatch(name) and self._place_of(function.series) is None:
             over_steps = function
             function = Expression(inner[2], inner[1])
         place = self._place_of(function.series)
@@ -203,7 +205,14 @@ class TableMetrics:
         agents = self._tables.get("agents")
         if agents and _column(agents, attribute) and kind in self._values(agents, "agent_type"):
             return agents, _column(agents, attribute), (("agent_type", kind),)
-        return None
+        dictionary, _, column = name.rpartition(".")
+        if column in ("key", "value") and dictionary not in (*self._tables, *self._dictionaries):
+            with suppress(UserError):  # no run has such a dictionary
+                self._dictionaries[dictionary] = RunTables(
+                    self._workspace, self._records, dictionary
+                )
+        built = self._dictionaries.get(dictionary)
+        return (built, column, ()) if built and _column(built, column) else None
 
     def _group_column(self, table: RunTables, name: str) -> str:
         column = _column(table, name) or name
@@ -218,8 +227,8 @@ class TableMetrics:
         """Return a column's values at the end. Reading stops beyond `MAX_GROUPS` values."""
         if (table.name, column) not in self._known_groups:
             groups = self._known_groups[table.name, column] = set()
-            for part in table.parts if column in table.schema.names else ():
-                groups.update(groups_in(last_rows(table, part, [column])[column]))
+            for batch in _last_rows(table, [column]) if column in table.schema.names else ():
+                groups.update(labels_in(batch.rows[column]))
                 if len(groups - {None}) > MAX_GROUPS:
                     break
         return self._known_groups[table.name, column]
@@ -316,40 +325,65 @@ class TableMetrics:
     def added(self, names: Iterable[str]) -> list[RunRecord]:
         """Return the runs with each of the named metrics that their tables provide.
 
+        A label that a run repeats gives that run no value, and a warning for `check_labels`.
+
         Raises:
             UserError: see `parse`, or a file is missing.
         """
-        metrics = {name: parsed for name in names if (parsed := self.parse(name))}
-        values: dict[int, Metrics] = {run.number: dict.fromkeys(metrics) for run in self._records}
+        names = list(names)
+        values: dict[int, Metrics] = {run.number: {} for run in self._records}
+        doubts = []
         for table in self._tables.values():
-            table_metrics = {
-                name: metric for name, metric in metrics.items() if metric.table is table
-            }
-            grouping = {column for metric in table_metrics.values() for column, _ in metric.where}
-            for part in table.parts if table_metrics else ():
-                rows = last_rows(
-                    table,
-                    part,
-                    [*grouping, *(metric.function.series for metric in table_metrics.values())],
-                )
-                groups = {column: groups_in(rows[column]) for column in grouping}
-                values[part.run.number] |= {
-                    name: _value(metric, rows, groups) for name, metric in table_metrics.items()
-                }
-            for name in (name for name, metric in table_metrics.items() if metric.over_steps):
+            cells, repeated = look_up(table, names)
+            doubts += repeated
+            for number, own in cells.items():
+                values[number] |= own
+        looked_up = set[str]().union(*values.values())
+        parsed = {name: self.parse(name) for name in names if name not in looked_up}
+        for name in (name for name, metric in parsed.items() if metric is None):
+            for number, value in self._of_empty(name).items():
+                values[number][name] = value
+        metrics = {name: metric for name, metric in parsed.items() if metric}
+        for own in values.values():
+            own |= dict.fromkeys(metrics)
+        for table in dict.fromkeys(metric.table for metric in metrics.values()):
+            of_table = {name: metric for name, metric in metrics.items() if metric.table is table}
+            for run, name, value in self._evaluated(table, of_table):
+                values[run.number][name] = value
+        runs = with_metrics(self._records, lambda run: values[run.number] if run.metrics else {})
+        return [runs[0].with_warnings(doubts), *runs[1:]] if doubts else runs
+
+    def _evaluated(
+        self, table: RunTables, metrics: dict[str, TableMetric]
+    ) -> Iterator[tuple[RunRecord, str, float | None]]:
+        """Yield the value of each metric of one table for each run."""
+        at_end = {name: metric for name, metric in metrics.items() if not metric.over_steps}
+        columns = [column for metric in at_end.values() for column in metric.columns]
+        for parts, rows, ends in _last_rows(table, columns) if at_end else ():
+            for name, metric in at_end.items():
+                for part, value in zip(parts, _values(metric, rows, ends), strict=True):
+                    yield part.run, name, value
+        for name, metric in metrics.items():
+            if metric.over_steps:
                 history = RunTables(self._workspace, self._records, table.name)
                 for part, last in zip(history.parts, table.parts, strict=True):
-                    values[part.run.number][name] = _over_steps(
-                        table_metrics[name], history, part, last
-                    )
-            totals = {
-                name: 0.0
-                for name, metric in table_metrics.items()
-                if metric.function.function in ("count", "sum")
-            }
-            for run in table.empty:
-                values[run.number] |= totals
-        return with_metrics(self._records, lambda run: values[run.number] if run.metrics else {})
+                    yield part.run, name, _over_steps(metric, history, part, last)
+            if metric.function.function in TOTALS:
+                yield from ((run, name, 0.0) for run in table.empty)
+
+    def _of_empty(self, name: str) -> dict[int, float | None]:
+        """Return each run's value of a query on a container that is empty in all of them."""
+        _, function, _ = self._split(name)
+        queried = function.series if function else name.rpartition(".")[0]
+        runs = [run for run in whole_runs(self._records) if run.state == State.FINISHED]
+        is_query = function or (KEY.fullmatch(name) and not name.startswith("parameters."))
+        if not (is_query and all(is_in_empty(run.details, queried) for run in runs)):
+            return {}
+        is_total = function and function.function in TOTALS
+        return {
+            run.number: 0.0 if is_total or (not function and is_counter(run, queried)) else None
+            for run in runs
+        }
 
 
 def _has_items(table: RunTables, kind: pa.DataType) -> bool:
@@ -365,26 +399,22 @@ def _column(table: RunTables, name: str) -> str:
 
 
 def _over_steps(metric: TableMetric, history: RunTables, part: Part, last: Part) -> float | None:
-    """Return a run's value from its collections and final agents, without the initial state."""
+    """Return a run's value from its collections and final agents, from its first step on."""
     if metric.over_steps is None or not _has_all_steps(part):
         return None
-    grouping = [column for column, _ in metric.where]
-    columns = ["step", metric.function.series, *grouping]
+    columns = ["step", *metric.columns]
     n_steps = part.run.details.get("length")
     rows = history.read(part, columns).sort_by("step")
     row_steps = rows["step"].to_numpy()
     steps = _collected_steps(np.unique(row_steps), part.stored.last_step or 0)
-    steps = steps[steps > 0] if n_steps else steps
-    starts = row_steps.searchsorted(steps)
-    ends = row_steps.searchsorted(steps, "right")
-    states = list(map(rows.slice, starts, ends - starts, strict=True))
+    series = _values(metric, rows, row_steps.searchsorted(steps, "right"))
+    if n_steps and not part.run.first_step:  # such a run's series have no initial state
+        series = [value for step, value in zip(steps, series, strict=True) if step > 0]
     if last.file != part.file:
-        states.append(metric.table.read(last, columns))
-    series = [
-        _value(metric, state, {name: groups_in(state[name]) for name in grouping})
-        for state in states
-    ]
-    return metric.over_steps.evaluate(np.array(series[-(n_steps or 0) :], dtype=float))
+        final = metric.table.read(last, columns)
+        series += _values(metric, final, [len(final)])
+    n_states = n_steps + part.run.first_step if n_steps else 0
+    return metric.over_steps.evaluate(np.array(series[-n_states:], dtype=float))
 
 
 def _collected_steps(with_rows: Any, last: float) -> Any:
@@ -400,14 +430,23 @@ def _collected_steps(with_rows: Any, last: float) -> Any:
     return np.unique([*with_rows, *later, last])
 
 
-def _value(metric: TableMetric, rows: pa.Table, groups: Mapping[str, Any]) -> float | None:
+def _values(metric: TableMetric, rows: pa.Table, ends: Any) -> list[float | None]:
+    """Return the metric of each run of consecutive rows, given the row after the last of each."""
     function = metric.function
-    column = rows[metric.function.series]
+    column = rows[function.series]
+    row_of = np.arange(len(rows))
     if _has_items(metric.table, column.type):
+        row_of = pc.list_parent_indices(column).to_numpy()
         column = pc.list_flatten(column)
     is_in = ~column.is_null(nan_is_null=True).to_numpy()
     for name, value in metric.where:
-        is_in &= groups[name] == value
-    if function.function == "count" or (function.function == "sum" and not is_in.any()):
-        return float(is_in.sum())
-    return function.evaluate(column.cast(pa.float64(), safe=False).to_numpy()[is_in])
+        is_in &= (labels_in(rows[name]) == value)[row_of]
+    bounds = pairwise([0, *row_of[is_in].searchsorted(ends).tolist()])
+    if function.function == "count":
+        return [float(end - start) for start, end in bounds]
+    numbers = column.cast(pa.float64(), safe=False).to_numpy()[is_in]
+    without_rows = 0.0 if function.function in TOTALS else None
+    return [
+        function.evaluate(numbers[start:end]) if end > start else without_rows
+        for start, end in bounds
+    ]

@@ -18,8 +18,15 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.results.tables.run_tables import Part, RunTables, table_names
-from quorumlab.sim_core.runs.files.small_files import many_reads
+from quorumlab.sim_core.results.tables.joined import JOINED, write_joined
+from quorumlab.sim_core.results.tables.run_tables import (
+    LEAST_ROWS,
+    Part,
+    RunTables,
+    in_batches,
+    table_names,
+)
+from quorumlab.sim_core.runs.files.small_files import MAX_BYTES, many_reads
 from quorumlab.sim_core.runs.records.arrow import as_parquet
 from quorumlab.sim_core.runs.records.stored import TABLES, table_file
 from quorumlab.sim_core.runs.run_row import State
@@ -33,13 +40,6 @@ MAX_NAME_BYTES = 120
 """Maximum length of the name of a setting's folder."""
 MAX_ROWS = 250_000
 """Maximum number of rows in a file that several replicates share."""
-LEAST_ROWS = 250
-"""When `MAX_ROWS` is applied, each replicate is treated as having at least this many rows.
-
-This limits the number of replicates in a file, and thus the memory use.
-"""
-GROUP_ROWS = 25_000
-"""A row group of an exported table ends with the run that fills it to this size."""
 
 
 def write_data_sets(
@@ -49,7 +49,7 @@ def write_data_sets(
 
     If a run's table is stored in a separate file, that file is hard-linked, unless its column types
     differ from those of the other runs. The small tables of consecutive replicates share a file,
-    which is named after the first replicate.
+    which is named after the first replicate. Small tables also get joined copies (`joined.py`).
 
     Args:
         workspace: The workspace folder.
@@ -62,11 +62,27 @@ def write_data_sets(
     results = ResultFolder(folder)
     files = list[Path]()
     results.keep_data_sets(data_sets.values(), warn)
+    joinable = list[tuple[RunTables, Sequence[Part], str]]()
     for name, data_set in data_sets.items():
+        tables = RunTables(workspace, records, name)
         with results.new_data_set(data_set, warn) as new:
-            written = _write_data_set(RunTables(workspace, records, name), new)
+            written = _write_data_set(tables, new)
         files += [folder / data_set / file for file in written]
+        joinable += [
+            (tables, parts, key)
+            for parts in in_batches(tables.parts)
+            if (key := tables.join_key(parts)) and all(map(_is_small, parts))
+        ]
+    if joinable:
+        with results.new_data_set(JOINED, warn) as new, many_reads():
+            for tables, parts, key in joinable:
+                path = write_joined(new, key, pa.concat_tables(map(tables.read, parts)))
+                files.append(folder / JOINED / path.name)
     return files
+
+
+def _is_small(part: Part) -> bool:
+    return not part.file.path.is_file() or part.file.path.stat().st_size <= MAX_BYTES
 
 
 @many_reads()
@@ -154,22 +170,10 @@ def export_tables(workspace: Path, target: Path, records: Sequence[RunRecord]) -
             writing_whole(target / table_file(name, names)) as file,
             pq.ParquetWriter(file, schema, compression="zstd") as writer,
         ):
-            for numbers in _row_groups(tables.parts):
-                group = [tables.read(tables.parts[number]) for number in numbers]
-                columns = [
-                    *runs.take(np.repeat(numbers, list(map(len, group)))).columns,
-                    *pa.concat_tables(group).columns[1:],
-                ]
+            first = 0
+            for parts in in_batches(tables.parts):
+                group = list(map(tables.read, parts))
+                numbers = np.repeat(range(first, first + len(parts)), list(map(len, group)))
+                columns = [*runs.take(numbers).columns, *pa.concat_tables(group).columns[1:]]
                 writer.write_table(pa.Table.from_arrays(columns, schema=schema))
-
-
-def _row_groups(parts: Sequence[Part]) -> Iterator[range]:
-    """Yield the numbers of the parts in each row group of an exported table."""
-    first = 0
-    n_rows = 0
-    for end, part in enumerate(parts, 1):
-        n_rows += max(LEAST_ROWS, part.stored.rows)
-        if n_rows >= GROUP_ROWS or end == len(parts):
-            yield range(first, end)
-            first = end
-            n_rows = 0
+                first += len(parts)

@@ -173,7 +173,7 @@ def test_every_nth_collection_and_the_last_are_kept(results, every, of_agents, o
     whole = results.table("agents", points=["rent-1"], steps=of_agents).query("replicate < 2")
     assert list(found.agents["cash"]) == list(whole["cash"])
     assert list(found.table("model")["step"]) == [*of_model] * 2
-    assert (len(found.table("moves")), len(found.steps)) == (10, 10)
+    assert (len(found.table("moves")), len(found.steps)) == (10, 12)
     assert ("only the last step is kept" in done.said) == (every == "null")
 
 
