@@ -202,6 +202,8 @@ import market, policies
 
 def run(seed, steps, start, line, is_mesa, collects_first):
     model, series, agents = market.Market(seed=seed), [], []
+    if collects_first:  # only such a model records its initial state
+        series.append({"step": 0, **model.numbers()})
     for t in range(steps):
         if not model.running:
             break
@@ -209,7 +211,7 @@ def run(seed, steps, start, line, is_mesa, collects_first):
             exec(line)
         before = [[t + 1, each.unique_id, each.cash] for each in model.agents] if is_mesa else []
         model.step()
-        series.append(model.numbers())
+        series.append({"step": t + 1, **model.numbers()})
         after = [[t + 1, each.unique_id, each.cash] for each in model.agents] if is_mesa else []
         agents += before if collects_first else after
     files = {name: open(f"out/{name}").read() for name in os.listdir("out")}
@@ -397,9 +399,9 @@ def _by_hand(study, points):
 def _judge(study, run, hand, steps, agents, files):
     name = f"{run['label']}, replicate {run['replicate']}"
     rows = steps[steps["run_id"] == run["run_id"]].dropna(subset="cash")
-    if (series := rows[["cash", "level"]].to_dict("records")) != hand["series"]:
+    if (series := rows[["step", "cash", "level"]].to_dict("records")) != hand["series"]:
         yield Difference("other series", f"{name}: {series}, not {hand['series']}")
-    if {key: run["metrics"][key] for key in ("cash", "level")} != hand["series"][-1]:
+    if any(run["metrics"][key] != hand["series"][-1][key] for key in ("cash", "level")):
         yield Difference("other numbers", f"{name}: {run['metrics']}, not {hand['series'][-1]}")
     if agents is not None:
         own = agents[agents["run_id"] == run["run_id"]][["step", "agent", "held"]]
@@ -442,7 +444,7 @@ def _judge_script(run, hand):
     script.write_text(call("replay", run["run_id"], "--script").out)
     done = subprocess.run([sys.executable, "-B", script], capture_output=True, text=True)
     numbers = json.loads(done.stdout.splitlines()[-1]) if not done.returncode else done.stderr
-    if done.returncode or {key: numbers[key] for key in ("cash", "level")} != hand["series"][-1]:
+    if done.returncode or any(numbers[key] != hand["series"][-1][key] for key in ("cash", "level")):
         yield Difference("script gives other numbers", f"{numbers}, not {hand['series'][-1]}")
 
 
