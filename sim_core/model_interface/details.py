@@ -40,12 +40,10 @@ class Details(TypedDict, total=False):
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     arrays: dict[str, Any]  # see `runs.records.stored.ArrayDescription`
-    empty_lists: list[str]
-    empty_dictionaries: list[str]
-    empty_tables: list[str]
+    list_groups: list[dict[str, Any]]  # see `runs.records.stored.ListGroup`
+    empty: list[str]  # the empty containers; "" is the whole result
     table_columns: list[str]  # see `runs.records.stored.TABLE_COLUMNS`
-    dictionary_keys: dict[str, Any]  # see `results.tables.entries`
-    tables_of_conditions: dict[str, Any]  # see `runs.records.conditions`
+
     # Of the one run that is checked
     reproducible: bool
     gets_no_seed: bool

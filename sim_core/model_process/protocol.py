@@ -49,6 +49,7 @@ REPORTERS_KEY = "collect.reporters"
 KEEP_KEY = "collect.keep"
 LAST_ONLY = -1
 """The value of `collect.every` that keeps only the agents' last step, and calls reporters only then."""
+MISSING_CELLS = ("", "NA", "N/A", "n/a", "null", "None")
 MAX_TABLE_BYTES = MAX_LINE_BYTES * 3 // 4
 """The limit of all tables of a run, in Base64. They must fit into one response."""
 PARQUET_SUFFIXES = (".parquet", ".pq")

@@ -47,7 +47,6 @@ from typing import Any
 
 from ..protocol import REPORTERS_KEY, Unusable, Values, format_error
 from ..reading.attributes import optional
-from ..reading.kept_tables import keep, tables_in
 from ..reading.report import Report, listed
 from .lazy_annotations import signature_of
 from .named_modules import module_in
@@ -270,11 +269,6 @@ class Reporters:
                     )
             metrics.update(found)
         return {**metrics, **own}
-
-    def keep_tables(self, report: Report) -> None:
-        """Keep the tables that the last `call` has returned."""
-        for name, value in self.values.items():
-            keep(report, tables_in(value, (name,)))
 
     def without_number(self, report: Report) -> Unusable:
         """Return the error for a run in which neither the reporters nor the model gave a number."""

@@ -43,7 +43,6 @@ from ..hooks import is_from
 from ..messages import Request
 from ..protocol import LAST_ONLY, NeedsWrapper, Unusable, Values, doubt
 from ..reading.agent_tables import Block, Members, final_agents, tables_within_limit
-from ..reading.arrays import is_grid
 from ..reading.attributes import (
     agents_in_arrays,
     attributes_as_tables,
@@ -57,7 +56,7 @@ from ..reading.attributes import (
 from ..reading.categories import StateCounts
 from ..reading.collections_log import catch_up, clock_of, notes_of
 from ..reading.collectors import Collector, collectors_of, newest, random_state, undisturbed
-from ..reading.kept_tables import Table
+from ..reading.forms import Table, is_array
 from ..reading.leaves import summarise
 from ..reading.mesa_names import expect_records
 from ..reading.recorders import expect_all_read, recorded, recorded_tables, recorder_of, skips_steps
@@ -373,10 +372,10 @@ class Stepper:
             or any(f"{each}.".startswith(f"{name}.") for each in self.report.dropped)
         ]
         named = named_attributes(self.model, lost)
-        grids = {} if self.is_earlier else {k: v for k, v in named.items() if is_grid(v)}
+        grids = {} if self.is_earlier else {k: v for k, v in named.items() if is_array(v)}
         self.report.data.update(grids)
         others = {k: v for k, v in named.items() if k not in grids}
-        yield from attributes_as_tables(others, is_earlier=self.is_earlier)
+        yield from attributes_as_tables(others)
         if not collectors and (recorder := recorder_of(self.model)):
             yield from recorded_tables(recorder, self.model, self._recorded_types())
 

@@ -34,6 +34,7 @@ from ..command_seeds import received_notes
 from ..libraries import copy, library_versions
 from ..messages import Description, Request, Response
 from ..protocol import MAX_LINE_BYTES, MAX_TEXT_BYTES, Unusable, Values
+from ..reading.kept_data import keep_data
 from ..reading.report import OUTPUT_CUT, Report
 from ..reading.text import ResultFile, parse_printed, program_text
 from ..startup._quorumlab_files import SEEDS
@@ -120,15 +121,19 @@ class Command:
         printed = _run(self.text, command, variables, report)
         for path in _only_appended_to(command):
             files.note_output(path, is_appended=True)
-        found = file.read(report) if file else parse_printed(printed, report, patterns)
-        metrics = report.flatten(found, has_series=True)
-        if not metrics:
+        if file:
+            metrics = file.metrics(report)
+        else:
+            found = parse_printed(printed, report, patterns) or None
+            metrics = report.flatten(found, has_series=True, has_data=True)
+        data = keep_data(report, metrics, request)
+        if not (metrics or data or report.has_containers):
             raise Unusable(
                 'the command reported no number. Print a JSON object such as {"wait": 2.5} or lines such '
                 "as 'wait: 2.5', or name a CSV or JSON file that it writes: collect.file=results.csv. "
                 "To find a number in any other text, set \"collect.patterns.NAME='text before ([0-9.]+)'\""
             )
-        yield {**report.done(metrics), "own_seeds": received_notes(files.sent_seeds())}
+        yield {**report.done(metrics), **data, "own_seeds": received_notes(files.sent_seeds())}
 
 
 def _only_appended_to(command: str) -> list[Path]:

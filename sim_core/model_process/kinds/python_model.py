@@ -84,7 +84,6 @@ from ..reading.collections_log import watch_collectors
 from ..reading.example_reporter import reporter_advice
 from ..reading.kept_data import keep_data
 from ..reading.kept_tables import keep
-from ..reading.leaves import is_frame
 from ..reading.report import Report
 from ..reading.returned import metrics_of, unpacked
 from ..reading.text import ResultFile, read_printed
@@ -367,27 +366,20 @@ class PythonModel:
         is_call = isinstance(started, Finished)
         may_have_printed = report.are_texts(metrics) or (self.name, metrics) == EXIT_CODE
         if file is not None:
-            found = file.read(report)
-            if not is_call and isinstance(found, dict) and type(found.get("result")) is list:
-                found["result"] = found["result"][-1]  # a text of one number in each line
-            metrics.update(report.flatten(found, has_series=is_call))
+            metrics.update(file.metrics(report, is_call=is_call))
         elif is_call and (collect["patterns"] or (may_have_printed and not reporters)):
-            printed = read_printed(PRINTED, printed_from, report, collect["patterns"])
-            metrics = {**report.flatten(printed, has_series=True), **metrics}
+            printed = read_printed(PRINTED, printed_from, report, collect["patterns"]) or None
+            metrics = {**report.flatten(printed, has_series=True, has_data=True), **metrics}
             end["source"] = "any" if "source" in end else "printed"
         if reporters:
             if is_call:
                 report.dropped.clear()  # the reporters say what to take from these values
             categories = [] if has_reported else list(report.categories)
             metrics = reporters.added_to(metrics, report, categories, is_call=is_call)
-            reporters.keep_tables(report)
         end |= keep_data(report, metrics, request)
         # The arrays that an object happens to hold are not what the user has asked for.
-        has_data = bool(end.get("data_bytes")) and end.get("source") not in ("held", "any")
-        returned = [started.value] if isinstance(started, Finished) else []
-        has_data |= any(map(is_frame, reporters.values.values() if reporters else returned))
-        if not (reporters or has_data) and "" in report.empty_lists:  # as in a `defaultdict(list)`
-            has_data = any(isinstance(each, dict) and not each for each in returned)
+        has_data = bool(end.get("data_bytes")) or (is_call and report.has_containers)
+        has_data = has_data and (end.get("source") not in ("held", "any") or file is not None)
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})
         elif not (metrics or report.counters.at_end or has_data):  # an empty counter has only zeros
@@ -566,4 +558,5 @@ def _results_of_call(
 
 def _has_no_number(value: Any) -> bool:
     report = Report()
-    return report.are_texts(report.flatten(value, has_series=True))
+    metrics = report.flatten(value, has_series=True)
+    return report.are_texts(metrics) and not (report.list_groups or report.empty)

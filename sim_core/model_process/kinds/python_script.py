@@ -113,10 +113,10 @@ class PythonScript:
         named = named_attributes(module, collect["attributes"])
         metrics = report.flatten(named, has_series=True, has_data=True)
         if file is not None:
-            metrics.update(report.flatten(file.read(report), has_series=True))
-        elif not (metrics or reporters) or collect["patterns"]:
-            printed = read_printed(PRINTED, printed_from, report, collect["patterns"])
-            metrics.update(report.flatten(printed, has_series=True))
+            metrics.update(file.metrics(report))
+        elif not (metrics or reporters or report.returned_tables) or collect["patterns"]:
+            printed = read_printed(PRINTED, printed_from, report, collect["patterns"]) or None
+            metrics.update(report.flatten(printed, has_series=True, has_data=True))
         if request["task"] == "reporters":
             from ..trials.reporters import state_at_end  # only this task needs it
 
@@ -129,9 +129,8 @@ class PythonScript:
         if reporters:
             reporters.call(module)
             metrics = reporters.added_to(metrics, report, list(report.categories), is_call=True)
-            reporters.keep_tables(report)
         end |= keep_data(report, metrics, request)
-        has_data = bool(end.get("data_bytes"))
+        has_data = bool(end.get("data_bytes")) or report.has_containers
         if not (reporters or metrics or has_data) and file is None:
             computed = _computed_numbers(module, request["constants"])
             advice = _about_dictionaries(module)
@@ -151,7 +150,7 @@ class PythonScript:
                 "its functions or classes, use --model FILE.py:NAME"
             )
         if request["task"] == "short_run":
-            yield end | {"done": True, "found": dict.fromkeys(metrics)}
+            yield report.done(metrics) | end | {"found": dict.fromkeys(metrics)}
             return
         yield report.done(metrics) | end | {"source": source} | self.seeds.at_end()
 

@@ -30,7 +30,8 @@ from ..protocol import LAST_ONLY, MAX_TABLE_BYTES, Values, doubt
 from .collected_agents import CollectedAgents, frozen
 from .collections_log import notes_of, notes_on_agents, types_of
 from .columns import Repeated, compact, estimated_bytes
-from .kept_tables import TOO_LARGE, Table
+from .forms import Table
+from .kept_tables import TOO_LARGE
 from .report import Report
 
 KEYS = ("step", "agent", "agent_type")

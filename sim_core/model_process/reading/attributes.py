@@ -27,8 +27,9 @@ from ..protocol import Unusable, Values
 from .agent_tables import Block, Members
 from .collections_log import Reader
 from .collectors import undisturbed
-from .kept_tables import Table, tables_in
-from .leaves import MAX_DEPTH, MAX_NESTED, attribute_of, dimensions_of, number_of, summarise
+from .forms import Table, is_pandas_series, table_of
+from .leaves import attribute_of, dimensions_of, number_of, summarise
+from .parts import MAX_DEPTH
 from .report import Report, listed
 
 BOOKKEEPING = {"running", "steps", "time", "current_id", "agent_id_counter", "seed"}
@@ -127,18 +128,13 @@ def agents_in_arrays(values: Values, earlier: Sequence[str]) -> Block | None:
     return Block(list(range(n)), [None] * n, columns)
 
 
-def attributes_as_tables(values: Values, *, is_earlier: bool) -> Iterator[tuple[str, Table]]:
-    """Yield the attributes that are tables, and the other lists as one row.
-
-    An empty list is both, since other runs may have records or numbers in it. Up to 0.8.0 it was a table.
-    """
+def attributes_as_tables(values: Values) -> Iterator[tuple[str, Table]]:
+    """Yield the attributes that are tables, and the other lists as one row."""
     cells = {}
     for name, value in values.items():
-        tables = list(tables_in(value, (name,)))
-        yield from tables
-        is_list = isinstance(value, (list, tuple))
-        is_cell = not tables or (is_list and not value and not is_earlier)
-        if is_cell and (is_list or dimensions_of(value)):
+        if not is_pandas_series(value) and (table := table_of(value)) is not None:
+            yield name, table
+        elif isinstance(value, (list, tuple)) or dimensions_of(value):
             cells[name] = [value]
     if cells:
         yield "attributes", Table(cells)
@@ -268,7 +264,7 @@ def _numbers_in(dictionary: dict[Any, Any], depth: int = 1) -> Values:
     >>> _numbers_in({"price": {"low": 1, "all": [1, 2]}, "city": "Rome", (0, 1): 5, 3: 0.5})
     {'price': {'low': 1}, '3': 0.5}
     """
-    if len(dictionary) > MAX_NESTED or depth >= MAX_DEPTH:
+    if depth >= MAX_DEPTH:
         return {}
     found: Values = {}
     for key, value in dictionary.items():

@@ -23,6 +23,7 @@ the correction `states` (`user_models/binding/states.py`).
 
 from __future__ import annotations
 
+import hashlib
 from collections import Counter
 from collections.abc import Sequence
 from enum import Enum
@@ -36,18 +37,31 @@ ONLY_CATEGORIES = doubt(
     advice="If it has further results, set collect.attributes=[NAME,...] or collect.file=results.csv.",
 )
 MAX_LENGTH = 200
-"""A longer string is a message or data, and not the name of a category."""
-MAX_STATES = 20
-"""A variable of agents with more values identifies or describes them, and is no state."""
+SHORTENED_LENGTH = 60
+MAX_FIRST_STATES = 20
+"""A variable of agents that begins with more values identifies or describes them, and is no state."""
+MAX_STATES = 1_000
 
 
 def name_of(value: Any) -> str | None:
-    """Return an enum's name, or a short string of one line. Return None for any other value."""
+    r"""Return an enum's name or a string, or None for any other value.
+
+    A long string, or one of several lines, is shortened to its first words and a hash. No word is cut,
+    so that a secret in it can still be recognised.
+
+    >>> name_of("no solution:\n  the matrix is singular")
+    'no solution: ... #809e8799'
+    """
     if isinstance(value, Enum):
         value = value.name or str(value.value)  # a combination of flags may have no name
-    if not isinstance(value, str) or len(value) > MAX_LENGTH or not value.isprintable():
+    if not isinstance(value, str):
         return None
-    return str(value)
+    if len(value) <= MAX_LENGTH and value.isprintable():
+        return str(value)
+    line = value.strip().partition("\n")[0]
+    words = line[:SHORTENED_LENGTH].split()[: -1 if len(line) > SHORTENED_LENGTH else None]
+    digest = hashlib.sha256(value.encode(errors="replace")).hexdigest()[:8]
+    return " ".join([*filter(str.isprintable, words), "...", f"#{digest}"])
 
 
 def count_states(values: Sequence[Any]) -> dict[str, int]:
@@ -70,6 +84,9 @@ def count_states(values: Sequence[Any]) -> dict[str, int]:
 class StateCounts:
     """The states that the agents of a run have had so far, and their counts in the present step."""
 
+    given_up: tuple[str, ...] = ()
+    """The counts of the variables that have passed `MAX_STATES`. Their series are incomplete."""
+
     def __init__(self) -> None:
         self.states: dict[str, list[str]] = {}
         """By variable, in the order of their first appearance."""
@@ -83,9 +100,9 @@ class StateCounts:
         states = list(dict.fromkeys([*self.states.get(variable, ()), *counts]))
         if not states or variable in self.too_many:
             return
-        if len(states) > MAX_STATES:
+        if len(states) > (MAX_STATES if variable in self.states else MAX_FIRST_STATES):
             self.too_many.add(variable)
-            self.states.pop(variable, None)
+            self.given_up += tuple(f"{variable}.{state}" for state in self.states.pop(variable, ()))
             self.present.pop(variable, None)
             return
         self.states[variable] = states

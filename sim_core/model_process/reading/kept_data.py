@@ -1,12 +1,10 @@
-"""Keep the parts of a result that are neither numbers, series nor kept as tables already.
+"""Store the tables and the data that `parts.py` has noted, at the end of a run.
 
-`Report.flatten` notes them in `Report.data` and `Report.frames`. At the end of the run, each gets the form that fits it:
-
-    an array with several dimensions, or too long for a series     a file `.npy` (`arrays.py`)
-    a sparse matrix                                                a table of `row`, `column` and `value`
-    a large dictionary                                             a table of `key` and `value`
-    a data frame of a stepped model                                a table of its columns
-    any other list or set                                          a table of `value`
+    an array with several dimensions     a file `.npy` (`arrays.py`)
+    a sparse matrix                      a table of `row`, `column` and `value`
+    a table                              a table of its columns
+    a dictionary                         a table of `key` and `value`
+    a list, nested lists or a set        a table of `value`
 
 An array does not travel in the response, which both processes would hold in memory several times. It is
 written to a file, and the worker takes it from there (`user_models/running/outputs.py`).
@@ -17,8 +15,7 @@ Other objects, such as a graph, could only be stored as pickles. `Report.done` n
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Collection, Sequence, Set
+from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -26,10 +23,10 @@ from .. import opened
 from ..libraries import copy
 from ..messages import Request, Response
 from ..protocol import KEEP_KEY, MAX_TABLE_BYTES, Unusable, Values
-from .arrays import Array, array_of, is_grid
-from .columns import as_text, fits_a_column, in_order
-from .kept_tables import Table, add, encoded, room_in, tables_in
-from .leaves import MAX_SERIES, Column, dimensions_of, fields_of
+from .arrays import Array, array_of
+from .columns import as_text
+from .forms import Table, is_array, is_frame, table_of, table_of_items
+from .kept_tables import add, encoded, keep, room_in
 from .report import Report, listed
 
 
@@ -39,26 +36,20 @@ def keep_data(report: Report, metrics: Values, request: Request) -> Response:
     Raises:
         Unusable: `collect.keep` has an unknown name, a table is too large, or the disk is full.
     """
-    if not (report.data or report.frames):
+    keep(report, report.returned_tables.items())
+    if not report.data:
         return {}
-    frames = {
-        name: table
-        for name, frame in report.frames.items()
-        if name not in report.records
-        for _, table in tables_in(frame)
-    }
-    columns = {name for name in report.data if any(_is_in(name, frame) for frame in frames)}
-    found = frames | {
+    found = {
         name: form
         for name, value in report.data.items()
-        if name not in metrics and name not in columns
-        if (form := _form_of(name, value, report)) is not None
+        if name not in metrics and (form := _form_of(name, value, report)) is not None
     }
-    report.dropped -= {*found, *columns}
+    report.dropped -= found.keys()
     attributes = request["collect"]["attributes"]
-    known = [*found, *metrics, *report.records, *report.empty_dictionaries, *attributes]
+    known = [*found, *metrics, *report.records, *report.empty, *attributes]
     wanted = request["collect"].get("keep")
-    if wanted is not None:  # these are kept anyway once they have several rows
+    if wanted is not None:
+        frames = (name for name in found if is_frame(report.data[name]))
         wanted = [*wanted, *(name for name in frames if any(_is_in(name, a) for a in attributes))]
     arrays = Values()
     sizes = {}
@@ -76,35 +67,17 @@ def keep_data(report: Report, metrics: Values, request: Request) -> Response:
 
 def _form_of(name: str, value: Any, report: Report) -> Array | Table | None:
     """Return how a value is stored. Return None if a table has it already, or it is no data."""
-    is_part_of_table = isinstance(value, Column) or hasattr(type(value), "columns")
-    if name in report.records or (is_part_of_table and report.has_table_with(name)):
+    if name in report.records:
         return None
     if hasattr(type(value), "tocoo"):
         cells = value.tocoo()
-        return Table({"row": cells.row, "column": cells.col, "value": cells.data})
-    array = _array_in(value)
-    if array is not None:
-        return array
-    fields = None if is_grid(value) else fields_of(value)
-    if fields is not None:
-        columns = {"key": [key for key, _ in fields], "value": [part for _, part in fields]}
-    elif _is_collection(value) and not report.has_table_with(name):
-        columns = {"value": list(in_order(value))}
-    else:
-        return None
-    return Table(columns) if fits_a_column(columns["value"]) else None
-
-
-def _array_in(value: Any) -> Array | None:
-    try:
-        array = array_of(value)
-    except (TypeError, ValueError, RuntimeError):  # NumPy cannot convert it, so its items are tried
-        return None
-    return array if array and (len(array.shape) > 1 or array.shape[0] > MAX_SERIES) else None
-
-
-def _is_collection(value: Any) -> bool:
-    return isinstance(value, (list, tuple, deque, range, Set)) or bool(dimensions_of(value))
+        places = getattr(cells, "coords", None) or (cells.row, cells.col)
+        axes = ["row", "column", *(f"axis_{number}" for number in range(2, len(places)))]
+        return Table({**dict(zip(axes, places)), "value": cells.data})
+    if is_array(value):
+        return array_of(value)
+    table = table_of(value)
+    return table if table is not None or report.has_table_with(name) else table_of_items(value)
 
 
 def _chosen(

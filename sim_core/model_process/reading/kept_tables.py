@@ -1,19 +1,17 @@
-"""Find the tables in what a model returns, and add tables to the report of a run."""
+"""Encode tables for the last response of a run, within the limits."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from typing import Any, NamedTuple
 
 from ..protocol import MAX_TABLE_BYTES, Values, doubt
 from .columns import Encoder, as_text
-from .leaves import MAX_DEPTH, MAX_NESTED, fields_of
+from .forms import SCALARS, Table
 from .report import Report
 
 MAX_TABLES = 50
-MAX_COLUMNS = 2_000
-SCALARS = (int, float, str, bool, type(None))
+
 RAGGED = doubt("ragged-table", "The table {subject} is not kept, as its columns differ in length.")
 TOO_LARGE = doubt(
     "table-too-large",
@@ -24,80 +22,6 @@ TOO_LARGE = doubt(
 AS_TEXT = doubt(
     "kept-as-text", "Kept as text, because no type of column holds their values: {subjects}."
 )
-
-
-class Table(NamedTuple):
-    """Columns of one length by name."""
-
-    columns: Mapping[Any, Any]
-    last_step: Any = None
-    """If it has the column `step`: that of its last collection, which may have no rows."""
-
-
-def tables_in(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, Table]]:
-    """Yield each data frame and list of records in a value, named by the way to it."""
-    if type(value) in SCALARS or len(path) > MAX_DEPTH:
-        return
-    if (columns := _columns_of(value)) is not None:
-        if len(columns) <= MAX_COLUMNS:
-            yield ".".join(path) or "result", Table(columns)
-    elif not hasattr(type(value), "iloc"):
-        fields = fields_of(value) or []
-        if len(fields) <= MAX_NESTED:
-            for key, part in fields:
-                yield from tables_in(part, (*path, str(key)))
-
-
-def _columns_of(value: Any) -> Values | None:
-    kind = type(value)
-    if hasattr(kind, "iloc"):
-        return _of_data_frame(value) if value.ndim == 2 else None
-    if hasattr(kind, "to_pydict"):
-        return dict(value.to_pydict())
-    if hasattr(kind, "get_columns"):  # of Polars
-        return {each.name: each.to_list() for each in value.get_columns()}
-    if kind.__name__ in ("ndarray", "recarray") and value.dtype.names and value.ndim == 1:
-        return {name: value[name] for name in value.dtype.names}
-    if isinstance(value, dict):
-        return value if _are_columns_with_text(list(value.values())) else None
-    return _of_records(value) if kind in (list, tuple) or kind.__name__ == "deque" else None
-
-
-def _are_columns_with_text(parts: list[Any]) -> bool:
-    """Return whether lists form a table with text. Lists of numbers alone are kept as series."""
-    return (
-        all(type(part) is list for part in parts)
-        and len(set(map(len, parts))) == 1
-        and any(isinstance(cell, str) for part in parts for cell in part[:1])
-    )
-
-
-def _of_records(items: Iterable[Any]) -> Values | None:
-    rows = []
-    for item in items:
-        if type(item) in SCALARS or hasattr(type(item), "columns"):
-            return None
-        fields = fields_of(item)
-        if not fields:
-            return None
-        rows.append(dict(fields))
-    names = dict.fromkeys(name for row in rows for name in row)
-    return {n: [row.get(n) for row in rows] for n in names} if len(names) <= MAX_COLUMNS else None
-
-
-def _of_data_frame(frame: Any) -> Values:
-    index = frame.index
-    columns = Values()
-    is_plain = index.names == [None] and type(index).__name__ == "RangeIndex" and index.start == 0
-    levels = [] if is_plain else [index.get_level_values(k) for k in range(index.nlevels)]
-    of_index = [("index" if each.name is None else each.name, each) for each in levels]
-    for key, values in (*of_index, *frame.items()):
-        name = ".".join(filter(None, map(str, key))) if isinstance(key, tuple) else str(key)
-        while name in columns:
-            name += "_"
-        is_numpy = type(values.dtype).__module__.startswith("numpy")
-        columns[name] = values.to_numpy() if is_numpy else values.tolist()
-    return columns
 
 
 def keep(report: Report, tables: Iterable[tuple[str, Table]]) -> None:
@@ -119,7 +43,7 @@ def _warning_of_errors(report: Report, place: str = "") -> Iterator[None]:
 
 def _keep(report: Report, name: str, table: Table) -> None:
     if not table.columns:
-        report.empty_tables = [*report.empty_tables, name][:MAX_TABLES]
+        report.empty.add(name)
         return
     if len(set(map(len, table.columns.values()))) != 1:
         report.warn(RAGGED | {"subjects": [name]})

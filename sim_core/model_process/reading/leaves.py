@@ -1,29 +1,15 @@
-"""Take a value apart into numbers, lists of numbers and other parts, each with its path.
-
-Dictionaries, data classes, named tuples and labelled objects of pandas have named parts, and a list
-of records has a list for each field. `None` is an undefined number, and a string such as "500 ms" is a
-number with a unit. `report.py` makes metrics and series of these leaves.
-"""
+"""Recognise numbers and counters, and summarise agents. `parts.py` finds these leaves in a reported value."""
 
 from __future__ import annotations
 
-import dataclasses
 import math
-from collections import Counter, defaultdict, deque
-from collections.abc import Iterator, Sequence
-from enum import Enum
+from collections import Counter, defaultdict
+from collections.abc import Sequence
 from numbers import Integral, Real
-from typing import Any, NamedTuple
+from typing import Any
 
 from ..protocol import Values
-from .categories import count_states, name_of
-from .units import Quantity, in_one_unit, returned_quantity
-
-MAX_DEPTH = 5
-MAX_NESTED = 200
-"""Entries of a nested mapping. A larger one is data, not a set of metrics."""
-MAX_SERIES = 1_000_000
-Leaves = Iterator[tuple[tuple[str, ...], Any]]
+from .categories import count_states
 
 
 class Summary(dict):  # type: ignore[type-arg]
@@ -35,52 +21,20 @@ class Summary(dict):  # type: ignore[type-arg]
         """The number of agents in each state."""
 
 
-class Column(list):  # type: ignore[type-arg]
-    """The values of one field in a list of records."""
+class Logged(list):  # type: ignore[type-arg]
+    """Values that were recorded one after another, such as printed lines or Mesa's collections."""
 
 
-class Other(NamedTuple):
-    """A part that is neither a number nor a list of numbers."""
+class Columns(dict):  # type: ignore[type-arg]
+    """A table that was read from a file or from printed text. An unnamed index has the name ""."""
 
-    value: Any
-
-
-class Counted(NamedTuple):
-    """What a counter, or a list of counters, has given."""
-
-    names: list[str]
-    length: int | None
-    """Of the list. None for a single counter."""
-    has_only_counts: bool
-
-
-class Lacking(NamedTuple):
-    """What a dictionary or data frame says about the keys that only other runs have."""
-
-    is_empty: bool
-    gives_lists: bool
-    """Whether a missing key stands for an empty list."""
-
-
-class Keys(NamedTuple):
-    """The keys of a dictionary that cannot be read back from the names of its metrics, such as tuples."""
-
-    by_name: Values
-
-
-class Frame(NamedTuple):
-    """A data frame. With one row it gives numbers, and otherwise lists."""
-
-    value: Any
-
-    def column_names(self) -> Iterator[str]:
-        """Yield the names that its columns have as metrics."""
-        return map(_name_of_key, attribute_of(self.value, "column_names", self.value.columns))
+    totals: Sequence[Sequence[Any]] = ()
+    """For each column, its cells in the last rows that were left out because they sum up the others."""
 
 
 def is_counter(value: Any) -> bool:
     """Return whether a value is a dictionary of counts, in which a missing key means 0."""
-    if not _has_type_of_counter(value):
+    if not has_type_of_counter(value):
         return False
     return all(
         isinstance(part, Integral) or (isinstance(part, Counter) and _has_integers(part))
@@ -92,7 +46,7 @@ def _has_integers(counts: Any) -> bool:
     return all(isinstance(count, Integral) for count in counts.values())
 
 
-def _has_type_of_counter(value: Any) -> bool:
+def has_type_of_counter(value: Any) -> bool:
     """Return whether a dictionary gives the integer 0, or an empty `Counter`, for a missing key."""
     if not isinstance(value, defaultdict):
         return isinstance(value, Counter)
@@ -121,11 +75,6 @@ def dimensions_of(value: Any) -> int | None:
     return len(shape) if any(hasattr(type(value), name) for name in needed) else None
 
 
-def is_frame(value: Any) -> bool:
-    """Return whether a value is a data frame."""
-    return hasattr(type(value), "columns") and dimensions_of(value) == 2
-
-
 def number_of(value: Any) -> float | None:
     """Convert a Python, NumPy or PyTorch scalar to float. Return None for anything else."""
     if isinstance(value, (float, int)):
@@ -139,16 +88,9 @@ def number_of(value: Any) -> float | None:
     return float(value) if is_number else None
 
 
-def _reported_number(value: Any) -> float | None:
-    """Return a number as `number_of` does, or that in a string such as "500 ms" with its unit."""
-    if isinstance(value, str):
-        return returned_quantity(value)
-    return value if type(value) is Quantity else number_of(value)
-
-
 def is_plain_dict(values: Any) -> bool:
-    """Return whether a value is a dict of names and Python's own numbers."""
-    if type(values) is not dict:
+    """Return whether a value is a dict with names and Python's own numbers."""
+    if type(values) is not dict or not values:
         return False
     for name, value in values.items():
         if (
@@ -160,149 +102,11 @@ def is_plain_dict(values: Any) -> bool:
     return True
 
 
-def leaves_of(value: Any, path: tuple[str, ...]) -> Leaves:
-    """Yield each part's path with a number, a list of numbers, or `Other` if it is neither.
-
-    Before that, a category also yields its name, and a `Summary` yields itself. A counter yields
-    `Counted` after its parts, and a dictionary may yield `Lacking` and `Keys` before them.
-    A data frame yields `Frame` first.
-    """
-    number = _reported_number(value)
-    category = name_of(value) if number is None or isinstance(value, Enum) else None
-    if category is not None:
-        yield path, category
-    if type(value) is Summary:
-        yield path, value
-        if not value:
-            yield path, None
-    if number is not None or len(path) > MAX_DEPTH:
-        yield path, Other(value) if number is None else number
-        return
-    fields = list(value.items()) if not path and _is_tally(value) else fields_of(value)
-    items = None
-    if fields is None:
-        items = _items(value)
-        if items is None or len(items) > MAX_SERIES:
-            yield path, Other(value)
-            return
-        numbers: list[Any] = [_reported_number(item) for item in items]
-        if None not in numbers:
-            if items and isinstance(items[-1], Enum) and (category := name_of(items[-1])):
-                yield path, category
-            yield path, in_one_unit(numbers) if Quantity in map(type, numbers) else numbers
-            return
-        fields = _columns(items)
-    if fields is None or (path and len(fields) > MAX_NESTED):
-        yield path, Other(value)
-        return
-    if is_frame(value) and path and fields:
-        yield path, Frame(value)
-    if isinstance(value, dict) and type(value) is not Summary:
-        gives_lists = isinstance(value, defaultdict) and value.default_factory is list
-        if gives_lists or not value:
-            yield path, Lacking(not value, gives_lists)
-    elif is_frame(value) and not fields:  # made from no records
-        yield path, Lacking(is_empty=True, gives_lists=True)
-    if path and items is None and not all(_is_plain_key(key) for key, _ in fields):
-        yield path, Keys({_name_of_key(key): key for key, _ in fields})
-    leaves = _leaves_of_fields(fields, path)
-    if all(map(_has_type_of_counter, items or [value])):
-        has_only_counts = all(map(is_counter, items or [value]))
-        leaves = _counted(leaves, path, Counted([], len(items) if items else None, has_only_counts))
-    yield from leaves
-
-
-def _counted(leaves: Leaves, path: tuple[str, ...], counted: Counted) -> Leaves:
-    """Yield the leaves of a counter, and then `counted` with their names."""
-    names = []
-    for place, found in leaves:
-        yield place, found
-        if isinstance(found, (float, list)):
-            names.append(".".join(place))
-    yield path, counted._replace(names=names)
-
-
-def _leaves_of_fields(fields: list[tuple[Any, Any]], path: tuple[str, ...]) -> Leaves:
-    for key, part in fields:
-        # Stored hashes cover the name of a number at the top level: its key as Python prints it.
-        is_nested = isinstance(key, tuple) and (bool(path) or number_of(part) is None)
-        yield from leaves_of(part, (*path, _name_of_key(key) if is_nested else str(key)))
-
-
-def _name_of_key(key: Any) -> str:
-    return ".".join(map(str, key)) if isinstance(key, tuple) else str(key)
-
-
-def _is_plain_key(key: Any) -> bool:
-    if isinstance(key, Enum) or type(key).__name__ == "timedelta64":  # an integer to NumPy
-        return False
-    return isinstance(key, (str, Real))
-
-
-def _is_tally(value: Any) -> bool:
-    """Return whether a value is a short pandas Series as from `value_counts()` or `quantile()`."""
-    if not hasattr(type(value), "iloc") or value.ndim != 1 or len(value) > MAX_NESTED:
-        return False
-    if value.index.dtype.kind == "f":
-        return bool(value.index.is_unique) and all(0 <= share <= 1 for share in value.index)
-    return bool(value.index.dtype.kind in "ibO" and type(value.index).__name__ != "RangeIndex")
-
-
-def fields_of(value: Any) -> list[tuple[Any, Any]] | None:
-    """Return the named parts of a mapping, record or table, or None for other values."""
-    kind = type(value)
-    if hasattr(kind, "iloc") and value.ndim == 1:  # pandas: labels are names, other indexes order
-        is_labelled = len(value) and all(map(is_label, value.index)) and value.index.is_unique
-        return list(value.items()) if is_labelled else None
-    if hasattr(kind, "iloc") and len(value) == 1:
-        return [(name, column.iloc[0]) for name, column in value.items()]
-    if hasattr(kind, "iloc") and value.shape[1] == 2:  # a column of names, and one of values
-        named = fields_of(value.iloc[:, 1].set_axis(value.iloc[:, 0]))
-        if named is not None and len(named) <= MAX_NESTED:
-            return named
-    if hasattr(kind, "items"):
-        return list(value.items())
-    if dataclasses.is_dataclass(kind):
-        return [(field.name, getattr(value, field.name)) for field in dataclasses.fields(kind)]
-    if hasattr(kind, "_fields"):
-        return list(zip(value._fields, value))
-    for method in ("model_dump", "to_pydict", "to_dict"):
-        if hasattr(kind, method):
-            return fields_of(getattr(value, method)())
-    return None
-
-
 def is_label(key: Any) -> bool:
     """Return whether the key of a row is a name, and not a number or date."""
     return isinstance(key, str) and (
         key.endswith("%") or sum(map(str.isalpha, key)) > 2 * key[:1].isdigit()
     )
-
-
-def _items(value: Any) -> list[Any] | None:
-    is_array = dimensions_of(value) == 1
-    return list(value) if is_array or isinstance(value, (list, tuple, deque, range)) else None
-
-
-def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
-    rows = []
-    for record in records:
-        fields = fields_of(record)
-        if fields is None:
-            return None
-        rows.append(dict(fields))
-    names = dict.fromkeys(name for row in rows for name in row)
-    n_absent = len(names) * len(rows) - sum(map(len, rows))
-    if len(names) > MAX_NESTED and n_absent > MAX_SERIES:
-        return None  # records with names of their own would fill a huge table
-    are_counters = all(map(is_counter, records))
-    pairs = [(row, _zero_of(each) if are_counters else None) for row, each in zip(rows, records)]
-    return [(name, Column(row.get(name, missing) for row, missing in pairs)) for name in names]
-
-
-def _zero_of(counter: Any) -> Any:
-    """Return the value of a key that a counter lacks, without adding that key."""
-    return getattr(counter, "default_factory", int)()
 
 
 def summarise(values: Sequence[Any]) -> Values:

@@ -1,17 +1,14 @@
 """Read a Parquet file that a model has written.
 
-It gives the same metrics as the same table in a CSV file (`tables.py`). This is the only reader that
+This is the only reader that
 needs a library, PyArrow, in the model's Python. `user_models/binding/detect.py` checks that before the runs.
 """
 
 from __future__ import annotations
 
 import importlib.util
-from typing import Any
 
-from ..protocol import Values
-from .report import Report
-from .tables import columns_under_header
+from .leaves import Columns
 
 UNNAMED = "__index_level_0__"
 """The column in which pandas stores an index without a name."""
@@ -22,7 +19,7 @@ def can_read_parquet() -> bool:
     return importlib.util.find_spec("pyarrow") is not None
 
 
-def parquet_table(content: bytes) -> Values:
+def parquet_table(content: bytes) -> Columns:
     """Return the columns of a file. A stored index of pandas comes first, as it does in a CSV file.
 
     Raises:
@@ -47,20 +44,5 @@ def parquet_table(content: bytes) -> Values:
             is_row_number = entry["name"] is None and steps == range(len(steps))
             if len(steps) == table.num_rows and not is_row_number:
                 index[UNNAMED if entry["name"] is None else str(entry["name"])] = list(steps)
-    return {**index, **columns}
-
-
-def parquet_columns(content: bytes, report: Report) -> Values:
-    """Return the columns of a file that give metrics.
-
-    Raises:
-        ValueError: it is not a Parquet file, or has no rows.
-    """
-    columns = parquet_table(content)
-    header = ["" if name == UNNAMED else name for name in columns]
-    rows = [list(map(_as_cell, row)) for row in zip(*columns.values())]
-    return columns_under_header([header, *rows], ",", report)
-
-
-def _as_cell(value: Any) -> str:
-    return "" if value is None else str(value)  # a float keeps all its digits
+    ordered = {**index, **columns}
+    return Columns({"" if name == UNNAMED else name: cells for name, cells in ordered.items()})

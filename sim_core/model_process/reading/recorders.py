@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from ..hooks import is_from
 from ..protocol import Values, doubt
-from .kept_tables import Table, tables_in
+from .forms import Table, table_of
 from .leaves import summarise
 from .mesa_names import private
 from .report import Report
@@ -113,7 +113,8 @@ def recorded_tables(
 ) -> Iterator[tuple[str, Table]]:
     """Yield a recorder's tables up to the present state. Those of agents get quorumlab's usual columns."""
     data_sets = _data_sets(recorder)
-    for name, table in tables_in(_frames(recorder)):
+    for name, frame in _frames(recorder).items():
+        table = table_of(frame) or Table({})
         columns = {key: list(values) for key, values in table.columns.items()}
         if "time" not in columns or not data_sets[name].is_enabled:
             yield name, table

@@ -1,35 +1,29 @@
 """Turn whatever a model reports into named numbers and series.
 
-Each run has one `Report`. `Report.flatten` gives each leaf of a value (`leaves.py`) a dotted name. A
+Each run has one `Report`. `Report.flatten` gives each part of a value (`parts.py`) a dotted name. A
 value without a name is called `result`. What is no number is noted in `dropped`, and `Report.done`
 warns of it unless it is kept in another way: in a table, as data (`kept_data.py`), as a category, or as
-counts of agents (`categories.py`). A member of an `IntEnum` is both a number and a category.
-
-A `Counter` of integers is a dictionary whose missing keys are zeros (`counters.py`).
-
-A list counts as a series only for a model that runs in one call (`has_series`). The metrics of a
-stepped model are read after every step, and quorumlab makes the series from those.
+counts of agents (`categories.py`). A `Counter` of integers is a dictionary whose missing keys are zeros
+(`counters.py`).
 """
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 from typing import Any
 
 from ..messages import Response
 from ..protocol import MAX_LISTED, MAX_TEXT_BYTES, Unusable, Values, doubt
 from .categories import StateCounts
-from .columns import Encoder
 from .counters import Counters
-from .leaves import Counted, Frame, Keys, Lacking, Other, Summary, is_plain_dict, leaves_of
+from .forms import Table
+from .leaves import is_plain_dict
+from .parts import PartsReader
 from .units import Quantity, common_factors, scaled
 
 OUTPUT_CUT = doubt(
     "output-cut", f"Only the last {MAX_TEXT_BYTES >> 20} MiB of the model's output were read."
 )
-MAX_CATEGORIES = 50
-"""The details of each run hold its categories, so their number is limited."""
 
 
 def listed(names: Sequence[str]) -> str:
@@ -58,18 +52,16 @@ class Report:
         """CSV files to keep with the run, by name."""
         self.records: Values = {}
         """The run's tables by name, see `kept_tables`."""
-        self.empty_tables: list[str] = []
-        """Those without columns, such as an empty list that has records in other runs."""
-        self.empty_lists: set[str] = set()
-        """The series without an item, and what has `Lacking.gives_lists`. "" is the result as a whole."""
-        self.empty_dictionaries: set[str] = set()
-        """As of the present step. Other runs may have a table in their place."""
-        self.keys: dict[str, Values] = {}
-        """The `Keys` of the present step's dictionaries, for the same reason."""
-        self.frames: Values = {}
-        """The data frames of a stepped model, as of the present step. They are kept as tables."""
+        self.returned_tables: dict[str, Table] = {}
+        """The tables of a call or of a file, until `kept_data` encodes them."""
+        self.list_groups: list[Values] = []
+        """The lists of a call, see `ListGroup` in `runs/records/stored.py`."""
+        self.empty: set[str] = set()
+        """The empty containers of the present step. "" is the result as a whole."""
+        self.metrics_of_tables: dict[str, dict[str, set[str]]] = {}
+        """For a stepped model's data frames: the metrics from a single row, and from labelled rows."""
         self.table_columns: set[str] = set()
-        """The columns of those that have had several rows. With one row, they looked like metrics."""
+        """The metrics of data frames that have outgrown those forms. Their series are incomplete."""
         self.units: dict[str, str] = {}
         """The unit of each metric that was read from text, or "" if it had none."""
         self.categories: dict[str, str] = {}
@@ -82,7 +74,7 @@ class Report:
 
     def __getstate__(self) -> Values:
         # A resumed run repeats a step, which gives these again.
-        return vars(self) | {"data": {}, "keys": {}, "frames": {}}
+        return vars(self) | {"data": {}}
 
     def __setstate__(self, state: Values) -> None:
         vars(self).update(vars(Report()), **state)  # an older checkpoint has fewer attributes
@@ -91,13 +83,16 @@ class Report:
         """Return whether no metric was given as a number, so that results may be elsewhere."""
         return metrics.keys() <= self.units.keys()
 
+    @property
+    def has_containers(self) -> bool:
+        """Whether a call has given a table or an empty container, which may have numbers in other runs."""
+        return bool(self.returned_tables or self.empty)
+
     def begin_step(self) -> None:
         """Forget the categories, data and counts of the previous step."""
         self.categories = {}
         self.data = {}
-        self.empty_dictionaries = set()
-        self.keys = {}
-        self.frames = {}
+        self.empty = set()
         if self.counts is not None:
             self.counts.present = {}
 
@@ -113,56 +108,27 @@ class Report:
         if warning not in self.warnings:
             self.warnings.append(warning)
 
-    def flatten(self, value: Any, *, has_series: bool = False, has_data: bool = False) -> Values:
+    def flatten(
+        self, value: Any, *, has_series: bool = False, has_data: bool = False, name: str = "result"
+    ) -> Values:
         """Return the numbers in a value by name. A series is kept, and gives its last value.
 
-        With `has_data`, the other parts are noted in `data`. Collectors and files keep theirs anyway.
+        Args:
+            value: What the model has reported.
+            has_series: Whether a list is a series, as it is for a model that runs in one call. The
+                series of a stepped model are made of its metrics after each step.
+            has_data: Whether to keep tables and other data. Collectors keep theirs anyway.
+            name: The name of the table, if the whole value is one.
 
         Raises:
-            Unusable: two values have the same name.
+            Unusable: two values have the same name, or one is beyond a limit.
         """
+        if value is None:
+            return {}
         if not self.series and is_plain_dict(value):  # the usual case
             return {name: float(number) for name, number in value.items()}
-        metrics = {}
-        for path, found in leaves_of(value, ()) if value is not None else ():
-            name = ".".join(path) or "result"
-            if name in metrics and not isinstance(found, (Counted, Frame, Keys, Lacking)):
-                raise Unusable(f"the model reports two metrics named {name!r}: rename one")
-            if isinstance(found, float):
-                metrics[name] = self._in_first_unit(name, found)
-                if self.categories and math.isnan(found):  # it has become None since the last step
-                    self.categories.pop(name, None)
-            elif isinstance(found, str):
-                if name in self.categories or len(self.categories) < MAX_CATEGORIES:
-                    self.categories[name] = found
-            elif isinstance(found, Counted):
-                self._note_counter(".".join(path), found, has_series=has_series)
-            elif isinstance(found, Summary):
-                if self.counts is not None:
-                    self.counts.note(name, found.counts)
-            elif isinstance(found, Frame):
-                if has_data and not has_series:
-                    self._note_frame(name, found)
-            elif isinstance(found, Keys):
-                self.keys[name] = found.by_name
-            elif isinstance(found, Lacking):
-                self._note_lacking(".".join(path), found, has_series=has_series)
-            elif isinstance(found, list) and has_series:
-                self.empty_lists.discard(name)
-                if not found:
-                    self.empty_lists |= {name, ".".join(path)}
-                elif isinstance(found[-1], Quantity):
-                    self.units[name] = found[-1].unit
-                self.series[name] = list(map(float, found)) or [math.nan]
-                metrics[name] = self.series[name][-1]
-            else:
-                self._drop(name, found, has_data=has_data)
-        return dict(sorted(metrics.items(), key=lambda item: item[0] in self.series))
-
-    def _drop(self, name: str, found: Other | list[float] | None, *, has_data: bool) -> None:
-        self.dropped.add(name)
-        if has_data and found is not None:
-            self.data[name] = found.value if isinstance(found, Other) else found
+        reader = PartsReader(self, has_series=has_series, has_data=has_data, name=name)
+        return reader.metrics_of(value)
 
     def has_table_with(self, name: str) -> bool:
         """Return whether a name leads through the name of a table, or of one of its columns."""
@@ -170,30 +136,16 @@ class Report:
         kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
         return any(each in f".{name}." for each in kept)
 
-    def _note_frame(self, name: str, frame: Frame) -> None:
-        self.frames[name] = frame.value
-        if len(frame.value) > 1:
-            self.table_columns.update(f"{name}.{column}" for column in frame.column_names())
-
-    def _note_lacking(self, name: str, found: Lacking, *, has_series: bool) -> None:
-        if found.is_empty and name:
-            self.empty_dictionaries.add(name)
-        if found.gives_lists and has_series:
-            self.empty_lists.add(name)
-
-    def _note_counter(self, name: str, found: Counted, *, has_series: bool) -> None:
-        if found.length is not None and not has_series:
-            return
-        if not found.has_only_counts:
+    def note_counter(self, name: str, metrics: list[str] | None, n_items: int) -> None:
+        """Note the metrics of a counter, or of a list of `n_items`. None says that they are no counts."""
+        if metrics is None:
             self.counters.refute(name)
             return
-        steps = range(found.length or int(has_series))
-        if self.step is not None:
-            steps = range(self.step, self.step + 1)
-        self.counters.note(name, found.names, steps)
+        steps = range(n_items) if self.step is None else range(self.step, self.step + 1)
+        self.counters.note(name, metrics, steps)
         self.counters.at_end.add(name)
 
-    def _in_first_unit(self, name: str, number: float) -> float:
+    def in_first_unit(self, name: str, number: float) -> float:
         """Return a step's value in the unit of the earlier steps, which have been sent already.
 
         Raises:
@@ -216,19 +168,17 @@ class Report:
             Unusable: a series comes from printed text whose beginning was not read.
         """
         lost = (name for name in self.dropped if not self.has_table_with(name))
+        empty = [name or "result" for name in self.empty]
         states = self.counts.states if self.counts is not None else {}
-        if dropped := sorted(set(lost) - {*metrics, *self.categories, *states}):
+        if dropped := sorted(set(lost) - {*metrics, *self.categories, *states, *empty}):
             text = "Not kept, because they are not numbers, short strings, tables or arrays: {subjects}."
             self.warn(doubt("not-kept", text, dropped))
-        if long := [name for name, values in self.series.items() if len(values) > 1]:
-            if OUTPUT_CUT in self.warnings:
-                raise Unusable(
-                    f"the model prints over {MAX_TEXT_BYTES >> 20} MiB, so the series {long[0]} would "
-                    "lack its beginning. Print less, or name the results with collect.patterns or collect.file"
-                )
-            text = "The name of a series stands for its last value: {subjects}"
-            advice = f"For all its values, ask for mean({long[-1]}) or max({long[-1]})."
-            self.warn(doubt("last-value", text, long, advice))
+        long = [name for name, values in self.series.items() if len(values) > 1]
+        if long and OUTPUT_CUT in self.warnings:
+            raise Unusable(
+                f"the model prints over {MAX_TEXT_BYTES >> 20} MiB, so the series {long[0]} would "
+                "lack its beginning. Print less, or name the results with collect.patterns or collect.file"
+            )
         extras: Response = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
         if self.records:
             extras["records"] = self.records
@@ -245,15 +195,10 @@ class Report:
 
     def _shapes(self) -> Values:
         """Return what the metrics do not show of lists and dictionaries, as details of the run."""
-        keys = {
-            name: {"names": list(by_name), "column": Encoder().encode(list(by_name.values()))}
-            for name, by_name in self.keys.items()
-        }
+        given_up = self.counts.given_up if self.counts is not None else ()
         shapes = {
-            "empty_tables": self.empty_tables,
-            "empty_lists": sorted(self.empty_lists),
-            "empty_dictionaries": sorted(self.empty_dictionaries),
-            "dictionary_keys": keys,
-            "table_columns": sorted(self.table_columns),
+            "list_groups": self.list_groups,
+            "empty": sorted(self.empty),
+            "table_columns": sorted({*self.table_columns, *given_up}),
         }
         return {kind: names for kind, names in shapes.items() if names}

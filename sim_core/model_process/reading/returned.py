@@ -22,9 +22,11 @@ from .agent_tables import Block, Members, tables_within_limit
 from .attributes import all_attributes, named_attributes
 from .collections_log import clock_of
 from .collectors import collectors_of, newest
-from .kept_tables import Table, keep, tables_in
-from .leaves import MAX_SERIES, attribute_of, dimensions_of, is_frame, is_plain_dict
+from .forms import Table, is_frame, is_pandas_series
+from .kept_tables import keep
+from .leaves import Logged, attribute_of, dimensions_of, is_plain_dict
 from .mesa_names import expect_records
+from .parts import MAX_SERIES
 from .report import Report
 
 NO_STEP = (
@@ -48,7 +50,8 @@ def unpacked(value: Any, given: Sequence[str], in_source: Sequence[str]) -> Any:
         return items + list(itertools.islice(value, MAX_SERIES))
     if is_from(type(value), "agentpy") and isinstance(value, dict):
         tables = [*value.get("variables", {}).values(), value.get("reporters", {})]
-        return {name: part for table in tables for name, part in table.items() if name != "seed"}
+        columns = (column for table in tables for column in table.items())
+        return {name: Logged(part) for name, part in columns if name != "seed"}
     if given:
         parts = list(value) if isinstance(value, (tuple, list)) or dimensions_of(value) else [value]
         if len(parts) != len(given):
@@ -81,12 +84,7 @@ def metrics_of(
     holder = value if model is None else model
     members = dict[str, Block]()
     named = named_attributes(holder, attributes, members=members)
-    keep(
-        report,
-        itertools.chain(
-            tables_in(value), tables_in(named), _held_tables(holder, members, every, report)
-        ),
-    )
+    keep(report, _held_tables(holder, members, every, report))
     metrics = report.flatten(named, has_series=True, has_data=True) if attributes else {}
     metrics.update(report.flatten(value, has_series=True, has_data=True))
     is_chosen = bool(attributes and metrics)
@@ -95,7 +93,7 @@ def metrics_of(
             not is_chosen
             and report.are_texts(metrics)
             and _has_attributes(each)
-            and not is_frame(each)
+            and not (is_frame(each) or is_pandas_series(each))
         ):
             held = _held_by(each, parameters, report, has_reporters=has_reporters)
             has_data = not collectors_of(each) or callable(_metrics_method(each))
@@ -152,7 +150,8 @@ def _held_by(
     if callable(own):
         return own()
     collected = {
-        name: {**newest(each), **each.model_vars} for name, each in collectors_of(model).items()
+        name: newest(each) | {key: Logged(values) for key, values in each.model_vars.items()}
+        for name, each in collectors_of(model).items()
     }
     if collected:
         return collected if len(collected) > 1 else collected.popitem()[1]

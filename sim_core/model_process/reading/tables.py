@@ -1,16 +1,14 @@
 """Read the columns of a table in text.
 
 Nothing says how such a table is laid out, so the delimiter, the header and the decimal sign are
-inferred from its cells. There are four readers:
+inferred from its cells. There are three readers:
 
-- `csv_columns` reads a CSV file for metrics. Each column is a series. But if the first column has
-  names, as in the rows `wait,2.5` and `busy,0.8`, these name the metrics.
-- `csv_table` reads the same file to keep it as a table, with its texts.
+- `csv_columns` reads a CSV file. Rows such as `wait,2.5` and `busy,0.8` without a header are a dictionary.
 - `numbers_in` reads a table of numbers at the end of any text, with or without a header.
 - `blank_separated` reads a table as R and pandas print it.
 
-The readers of CSV leave out last rows that sum up the others, such as `Total`. The last value of a
-series is its metric, so the total would otherwise pass for the final value.
+The readers of CSV leave out last rows that sum up the others, such as `Total`. A sum would otherwise
+count twice, and the total would pass for the final value.
 """
 
 from __future__ import annotations
@@ -22,7 +20,7 @@ import re
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from ..protocol import Unusable, Values, doubt
+from ..protocol import MISSING_CELLS, Unusable, Values, doubt
 from .cell_rules import (
     STATISTIC,
     USE_POINTS,
@@ -32,11 +30,10 @@ from .cell_rules import (
     plain_number,
     possible_signs,
 )
-from .leaves import MAX_NESTED, is_label
+from .leaves import Columns, is_label
 from .report import Report
 from .units import NUMBER, returned_quantity
 
-MISSING = ("", "NA", "N/A", "n/a", "null", "None")
 IS_NUMBER = re.compile(NUMBER, re.IGNORECASE).fullmatch
 BLANK_SEPARATED = re.compile(r'"[^"]*"|\S+(?: [(\[][^\s\d]+[)\]])?')
 """A cell between blanks. A unit in brackets belongs to the word before it."""
@@ -54,7 +51,7 @@ class Numbers(NamedTuple):
     has_title: bool
     """Whether the line above it is neither its header nor a comment."""
 
-    def named(self, names: Sequence[str] = ()) -> Values:
+    def named(self, names: Sequence[str] = ()) -> Columns:
         """Return the columns by these names, by the header, or by position as in a tuple.
 
         Raises:
@@ -65,10 +62,7 @@ class Numbers(NamedTuple):
             if names and not self.header:
                 raise ValueError(f"it has {n} columns, but collect.names has {len(names)} names")
             names = self.header or (["result"] if n == 1 else [f"result.{i}" for i in range(n)])
-        return {
-            name: column if len(column) > 1 else column[0]
-            for name, column in zip(names, self.columns)
-        }
+        return Columns(zip(names, self.columns))
 
 
 def numbers_in(text: str) -> Numbers | None:
@@ -159,24 +153,8 @@ def csv_columns(text: str, report: Report, names: Sequence[str] = ()) -> Values:
     return found
 
 
-def csv_table(text: str) -> Values:
-    r"""Return all columns of a CSV file with a header, each as numbers or as it is written.
-
-    >>> csv_table("ward,wait\n007,2\n12,")
-    {'ward': ['007', '12'], 'wait': [2, None]}
-
-    Raises:
-        ValueError: it is no such table.
-    """
-    (header, *rows), delimiter = _delimited_rows(text)
-    is_one_text = len(header) == 1 and " " in header[0]
-    if is_one_text or not _are_names(header):
-        raise ValueError("it has no header")
-    rows = _without_totals(rows, delimiter)
-    return {name or "index": _typed(cells, delimiter) for name, cells in zip(header, zip(*rows))}
-
-
 def _typed(cells: Sequence[str], delimiter: str) -> list[Any]:
+    """Return a column as numbers, or else as it is written. Numbers such as 007 are names."""
     values = [_cell(cell, delimiter) for cell in cells]
     if str in map(type, values) or any(re.match(r"0\d", cell) for cell in cells):
         return [cell or None for cell in cells]
@@ -211,7 +189,7 @@ def _with_decimal_points(rows: list[list[str]], delimiter: str) -> list[list[str
     numeric = [
         cells
         for cells in columns
-        if all(c in MISSING or IS_NUMBER(c) or possible_signs(c) for c in cells)
+        if all(c in MISSING_CELLS or IS_NUMBER(c) or possible_signs(c) for c in cells)
     ]
     of_table = "," if any("," in cell for cells in numeric for cell in cells) else None
     for cells in numeric if of_table else ():
@@ -247,47 +225,45 @@ def _without_totals(rows: list[list[str]], delimiter: str) -> list[list[str]]:
 
 
 def _name_rows(labels: Sequence[Any]) -> bool:
-    return all(map(is_label, labels)) and len(set(labels)) == len(labels) <= MAX_NESTED
+    return all(map(is_label, labels)) and len(set(labels)) == len(labels)
 
 
 def columns_under_header(lines: list[list[str]], delimiter: str, report: Report) -> Values:
-    """Return the columns under a header. If the first one has names, it names the rows."""
-    header = lines[0]
-    rows = [[_cell(cell, delimiter) for cell in row] for row in lines]
-    labels = [row[0] for row in rows[1:]]
-    has_labels = _name_rows(labels)
-    if has_labels and len(header) == 2 and is_label(header[0]) and isinstance(rows[0][1], float):
-        return {row[0]: row[1] for row in rows}
-    is_data = rows[0][0] is not None and not any(isinstance(cell, str) for cell in rows[0])
-    if is_data or len(set(header)) < len(header) or not labels:
-        raise ValueError(
-            "it needs either rows of numbers only, or a header row of unique names followed by "
-            "rows of values"
-        )
-    end = len(lines) if has_labels else 1 + len(_without_totals(lines[1:], delimiter))
-    if totals := [next(filter(STATISTIC.fullmatch, line)) for line in lines[end:]]:
+    """Return the `Columns` under a header, or a dictionary if all lines have a name and a value."""
+    header, *rows = lines
+    first = [_cell(cell, delimiter) for cell in header]
+    has_labels = _name_rows([_cell(row[0], delimiter) for row in lines])
+    if has_labels and len(header) == 2 and isinstance(first[1], float):
+        return {name: _cell(value, delimiter) for name, value in lines}
+    is_data = first[0] is not None and not any(isinstance(cell, str) for cell in first)
+    if is_data or len(set(header)) < len(header):
+        raise ValueError("it needs either rows of numbers only, or a header row of unique names")
+    has_labels = _name_rows([_cell(row[0], delimiter) for row in rows])
+    end = len(_without_totals(rows, delimiter))
+    cells = [_typed([row[place] for row in rows[:end]], delimiter) for place in range(len(header))]
+    columns = Columns(zip(header, cells))
+    if has_labels:
+        columns.totals = [_typed(column, delimiter) for column in zip(*rows[end:])]
+        return columns
+    if totals := [next(filter(STATISTIC.fullmatch, row)) for row in rows[end:]]:
         report.warn(doubt("total-skipped", "Rows that are left out as totals: {subjects}.", totals))
-    columns = dict(zip(header, map(list, zip(*rows[1:end]))))
-    if has_labels and len(labels) > 1:
-        named = {name: dict(zip(labels, columns[name])) for name in header[1:]}
-        return named[header[1]] if len(named) == 1 else named
     if spoilt := [name for name, cells in columns.items() if name and _is_nearly_numeric(cells)]:
         text = "Not metrics, because some of their cells are not plain numbers: {subjects}"
         report.warn(
             doubt("cells-not-numbers", text, spoilt, f"{USE_POINTS}, and leave gaps empty.")
         )
-    return {name: values for name, values in columns.items() if name}
+    return columns
 
 
 def _is_nearly_numeric(cells: Sequence[Any]) -> bool:
     """Return whether a column has texts that cannot be read, and is mostly meant as numbers."""
-    given = [cell for cell in cells if cell is not None]
+    given = [cell for cell in cells if cell is not None and cell not in MISSING_CELLS]
     unread = [cell for cell in given if isinstance(cell, str) and returned_quantity(cell) is None]
     return bool(unread) and 2 * sum(not possible_signs(cell) for cell in unread) <= len(given)
 
 
 def _cell(text: str, delimiter: str) -> Any:
-    if text in MISSING:
+    if text in MISSING_CELLS:
         return None
     number = text.replace(",", ".") if delimiter == ";" else text
     if IS_NUMBER(number):

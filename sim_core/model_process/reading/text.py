@@ -24,7 +24,7 @@ import json
 import math
 import os
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
@@ -33,16 +33,16 @@ from .. import opened
 from ..ending import flush_files
 from ..protocol import MAX_TEXT_BYTES, PARQUET_SUFFIXES, Unusable, Values, doubt
 from ..system.descriptors import read_at
-from .kept_tables import Table, keep, tables_in
-from .leaves import MAX_NESTED
-from .parquet import parquet_columns, parquet_table
+from .leaves import Logged
+from .parquet import parquet_table
 from .report import OUTPUT_CUT, Report
-from .tables import IS_NUMBER, blank_separated, csv_columns, csv_table, numbers_in
+from .tables import IS_NUMBER, blank_separated, csv_columns, numbers_in
 from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
 
 Patterns = Optional[Mapping[str, str]]
 """The setting `collect.patterns`."""
 MAX_LINE = 1_000
+MAX_NAMES = 200
 SEPARATOR = re.compile(r":?=|(?<!\d):|:(?!\d\d)")
 """What stands between a name and its value, unlike the colon in 12:30."""
 END_OF_PAIR = re.compile(
@@ -112,7 +112,7 @@ def parse_printed(text: str, report: Report, patterns: Patterns = None) -> Value
         return _matched(text, patterns, report)
     text = NOISE.sub("", text) if "Warning: " in text or "%|" in text else text
     if named := _named(text, report):
-        return {**_table_at_end(text), **named}
+        return _logged(_table_at_end(text)) | named
     return _spaced(text, report) or _printed_table(text, report)
 
 
@@ -135,6 +135,11 @@ def _matched(text: str, patterns: Mapping[str, str], report: Report) -> Values:
         found = f"{pairs[0][1]!r:.60} is not a number" if pairs else "nothing matches"
         raise Unusable(f"collect.patterns: {found} in the text, which ends in {text[-200:]!r}")
     return {name: values.get(name) for name in patterns}
+
+
+def _logged(columns: Values) -> Values:
+    """Return the columns of a table that stands among named values, as if each were printed by name."""
+    return {name: Logged(cells) if len(cells) > 1 else cells[0] for name, cells in columns.items()}
 
 
 def _table_at_end(text: str) -> Values:
@@ -187,14 +192,14 @@ def _values(pairs: Iterable[tuple[str, str]], report: Report) -> Values:
             :1
         ].isdigit():  # unlike "status: ok", it may be meant as a number
             like_numbers.add(name)
-    if len(series) > MAX_NESTED:
+    if len(series) > MAX_NAMES:
         report.warn(
             doubt(
                 "many-numbers",
-                f"The model prints many named numbers. Only the last {MAX_NESTED} are kept.",
+                f"The model prints many named numbers. Only the last {MAX_NAMES} are kept.",
             )
         )
-        series = dict(list(series.items())[-MAX_NESTED:])
+        series = dict(list(series.items())[-MAX_NAMES:])
     found = Values()
     for name, values in series.items():
         numbers = in_one_unit([math.nan if value is None else value for value in values])
@@ -202,7 +207,7 @@ def _values(pairs: Iterable[tuple[str, str]], report: Report) -> Values:
             report.dropped |= like_numbers & {name}
         else:
             kept = [None if value is None else number for value, number in zip(values, numbers)]
-            found[name] = kept if len(kept) > 1 else kept[0]
+            found[name] = Logged(kept) if len(kept) > 1 else kept[0]
     return found
 
 
@@ -299,8 +304,8 @@ class ResultFile:
     def _matches(self) -> set[tuple[str, int]]:
         return {(str(path), path.stat().st_mtime_ns) for path in self.folder.glob(self.pattern)}
 
-    def read(self, report: Report) -> Any:
-        """Return the values in the file.
+    def metrics(self, report: Report, *, is_call: bool = True) -> Values:
+        """Return the numbers in the file, and keep its tables. See `Report.flatten`.
 
         Raises:
             Unusable: the run has not written exactly one such file, or it cannot be read.
@@ -329,25 +334,11 @@ class ResultFile:
             ) from None
         except (ValueError, csv.Error) as error:
             raise Unusable(f"{key} cannot be read: {error}") from error
-        if not self.patterns:
-            keep(report, self._tables(content, suffix, found))
-        return found
-
-    def _tables(self, content: bytes, suffix: str, found: Any) -> Iterator[tuple[str, Table]]:
-        """Yield the file as a table under its own name, or else the tables in its JSON."""
+        if not is_call and isinstance(found, dict) and isinstance(found.get("result"), list):
+            found = {**found, "result": found["result"][-1]}  # a text of one number in each line
         name = "file" if "*" in Path(self.pattern).stem else Path(self.pattern).stem
         name = f"file.{name}" if name in ("model", "agents") else name
-        columns = found if type(found) is dict and not suffix.startswith(".json") else {}
-        if suffix in (".csv", ".tsv") and not self.names:
-            with suppress(ValueError):  # one without a header has been read as numbers
-                columns = csv_table(program_text(content))
-        if suffix in PARQUET_SUFFIXES:
-            columns = parquet_table(content)
-        if lists := {key: values for key, values in columns.items() if type(values) is list}:
-            if len(set(map(len, lists.values()))) == 1:
-                yield name, Table(lists)
-        else:
-            yield from tables_in(found, (name,) if type(found) is list else ())
+        return report.flatten(found, has_series=is_call, has_data=True, name=name)
 
     def _may_be_extended(self, path: Path) -> bool:
         """Return whether the file may still have the user's earlier rows, which makes it an input."""
@@ -367,7 +358,7 @@ def parse_file(
 ) -> Any:
     """Return the values in a JSON, CSV, Parquet or text file. `names` are for a table without a header."""
     if suffix in PARQUET_SUFFIXES:
-        return parquet_columns(content, report)
+        return parquet_table(content)
     if 4 * content.count(0) > len(content):  # in UTF-16, every second byte of a number is zero
         raise ValueError(
             "it is not UTF-8 text. Let the model write UTF-8. In Windows PowerShell, use "
@@ -378,8 +369,8 @@ def parse_file(
         return _matched(text, patterns, report)
     if suffix == ".json":
         found = json.loads(text)
-        is_rows = type(found) is list and len(found) <= MAX_NESTED and {*map(type, found)} == {list}
-        return {f"result.{index}": row for index, row in enumerate(found)} if is_rows else found
+        is_tuple = type(found) is list and names and len(names) == len(found)
+        return dict(zip(names, found)) if is_tuple else found
     if suffix == ".jsonl":
         return [json.loads(line) for line in re.split(r"[\r\n]", text) if line.strip()]
     if suffix in (".csv", ".tsv"):
@@ -388,7 +379,6 @@ def parse_file(
     numbers = numbers_in(text)
     is_single = numbers is not None and len(numbers.columns) == len(numbers.columns[0]) == 1
     if numbers is not None and (names or not is_single):
-        if names:
-            named.pop("result", None)  # the last number of a single column
-        return named | numbers.named(names)
+        named.pop("result", None)  # the last number of a single column
+        return named | _logged(numbers.named(names)) if named else numbers.named(names)
     return named or _spaced(text, report) or _printed_table(text, report)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple
 
-from quorumlab.sim_core.settings.metrics.names import own_name
+from quorumlab.sim_core.settings.metrics.names import own_name, stored_name
 from quorumlab.sim_core.text.escaping import for_file
 
 TABLES = "tables"
@@ -52,12 +52,19 @@ class ListGroup(NamedTuple):
     is_ordered: bool = False
     """Whether the items follow each other in time even without a clock, as printed lines do."""
     table: str | None = None
-    index_series: str | None = None
-    """For a series of pandas, the stored name of its numeric index."""
+    """The table that they come from."""
     strings: Sequence[str] = ()
     """The table's columns of strings that vary."""
+    categories: Sequence[str] = ()
+    """The categories from a table's only row."""
     cells: Sequence[str] | None = None
-    """The metrics that are cells of the table, if its first column has a few distinct labels."""
+    """The metrics and categories that are cells of the table, if its rows have a few distinct labels."""
+    columns: Mapping[str, str] = {}
+    """The column of each series, if the table is too long for the ledger to have a copy."""
+    indexes: Mapping[str, str] = {}
+    """For each series of pandas with a numeric index, the series of that index."""
+    own_clocks: Sequence[str] = ()
+    """Those indexes that could be clocks."""
 
 
 class Description(NamedTuple):
@@ -116,6 +123,17 @@ def is_in_empty(details: Mapping[str, Any], name: str) -> bool:
     name = own_name(name)
     empty = (*details.get("empty", ()), *details.get(EMPTY_LISTS, ()))
     return any(not each or f"{name}.".startswith(f"{each}.") for each in empty)
+
+
+def stored_group(group: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a `ListGroup` from the model's process for a run's details, with the stored names."""
+    given = {key: value for key, value in group.items() if value or key in ("series", "cells")}
+    for key in given.keys() & {"series", "clocks", "cells", "own_clocks"}:
+        given[key] = list(map(stored_name, given[key]))
+    for key, of_value in (("columns", str), ("indexes", stored_name)):
+        if key in given:
+            given[key] = {stored_name(name): of_value(each) for name, each in given[key].items()}
+    return given
 
 
 def list_groups(details: Mapping[str, Any]) -> list[ListGroup]:

@@ -51,7 +51,7 @@ from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.runs.files.run_files import PRINTED
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
-from quorumlab.sim_core.runs.records.conditions import tables_of_conditions
+from quorumlab.sim_core.runs.records.stored import stored_group
 from quorumlab.sim_core.settings.metrics.names import stored_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
@@ -394,14 +394,13 @@ class ExternalRun(SeparateProcess):
             details["arrays"] = collected.add_arrays(arrays, aside)
         if records := done.pop("records", None):
             details["tables"] = collected.add_records(records, self._replicate.number, aside)
-            returned = {k: v for k, v in records.items() if k not in done.get("data_bytes", ())}
-            if conditions := tables_of_conditions(returned, done.get("series", {})):
-                details["tables_of_conditions"] = conditions
         if earlier := done.get("last_collected"):
             details["last_collected"] = {
                 stored_name(name): value for name, value in earlier.items()
             }
         details |= cast("Details", done.get("shapes", {}))
+        if groups := details.get("list_groups"):
+            details["list_groups"] = list(map(stored_group, groups))
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
         if self._loaded.cannot_resume is not None:
             warnings.append(replace(CANNOT_RESUME, subjects=(self._loaded.cannot_resume,)))

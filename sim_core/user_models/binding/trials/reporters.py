@@ -102,7 +102,7 @@ def short_run_tables(settings: ExternalSettings, loaded: LoadedModel, checked: s
     """
     request, poll = _trial(settings, loaded, checked)
     response = loaded.answer(request, poll)
-    return {} if "empty_tables" in response.get("shapes", ()) else response.get("records", {})
+    return {} if "empty" in response.get("shapes", ()) else response.get("records", {})
 
 
 def short_request(settings: ExternalSettings, loaded: LoadedModel) -> Request:
