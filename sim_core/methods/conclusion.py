@@ -13,7 +13,6 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.records.run_warnings import last_value_doubts
 from quorumlab.sim_core.results.results import ExperimentResults, collect_results
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.doubts import UNFINISHED, Doubt
@@ -47,7 +46,7 @@ def findings_of(method: Method, so_far: History) -> Findings:
 def warnings_of_runs(method: Method, results: ExperimentResults) -> Sequence[Doubt]:
     """Return those warnings of the runs that bear on a method's answer."""
     if method.traits.warns_of_last_values:
-        return [*last_value_doubts(results.records), *results.warnings]
+        return results.warnings
     return results.warnings
 
 

@@ -26,6 +26,7 @@ from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.seeds import PointSeeds, is_factor
 from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.results.lists import with_lists_read
 from quorumlab.sim_core.results.means.measurements import resources_behind
 from quorumlab.sim_core.results.outcomes.expressions import with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in
@@ -42,13 +43,10 @@ from quorumlab.sim_core.results.records.record import (
 from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.results.series.stored_series import with_courses
-from quorumlab.sim_core.results.tables.conditions import without_conditions, without_metrics
-from quorumlab.sim_core.results.tables.dictionaries import with_large_dictionaries
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
-from quorumlab.sim_core.runs.records.stored import TABLES, table_columns
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.design import ComparisonConfig
 from quorumlab.sim_core.settings.experiment import validated
@@ -146,14 +144,13 @@ def run_records(
         part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
         counts = ledger.row_counts({row.id: row.timed_steps for row in part})
         records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
-    if columns := table_columns(run.details for run in records):
-        records = without_metrics(records, columns)
-    records = with_large_dictionaries(ledger.workspace, records)
-    if any(run.details.get(TABLES) for run in records):
-        from quorumlab.sim_core.results.tables.named_rows import with_named_rows
+    has_rows = _is_set(experiment, WITHIN)
+    records = with_all_states(with_lists_read(records, advises=not (defined or has_rows)))
+    if has_rows:
+        from quorumlab.sim_core.results.tables.rows import as_rows  # imports pandas
 
-        records = with_named_rows(ledger.workspace, records)
-    records = _with_tables_read(ledger, experiment, with_all_states(records))
+        records = as_rows(ledger.workspace, records, experiment.config[WITHIN])
+
     # A cost may have outcomes as its parts, and later outcomes may use the cost.
     n_early = _n_before_cost(defined) if weights else len(defined)
     early = dict(list(defined.items())[:n_early])
@@ -173,17 +170,6 @@ def run_records(
         records = with_named_outcomes(ledger, records, late)
         records = with_expressions(ledger, records, on_cost)
     return _with_infinities(records)
-
-
-def _with_tables_read(
-    ledger: Ledger, experiment: Experiment, records: list[RunRecord]
-) -> list[RunRecord]:
-    """Return a record for each row if the study says what identifies one, or else for each run."""
-    if not _is_set(experiment, WITHIN):
-        return without_conditions(records)
-    from quorumlab.sim_core.results.tables.rows import as_rows  # imports pandas
-
-    return as_rows(ledger.workspace, records, experiment.config[WITHIN])
 
 
 def _is_set(experiment: Experiment, key: str) -> bool:

@@ -10,6 +10,7 @@ metric gets *outcomes* that suit its behaviour in the runs (see `records/courses
     it rises and falls back                         height and time of its peak
     it falls and recovers                           its lowest value, and the time of that value
     it is a list of observations                    their mean and standard deviation
+    it is any other plain list                      as above, with `last(NAME)`, and its mean
     it is logged with the time of each event        its mean over time
     it has a value for each agent                   their mean and standard deviation
     it is missing in some runs of a point           the share of such runs, and its value elsewhere
@@ -60,6 +61,7 @@ from itertools import chain, compress
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from quorumlab.sim_core.results.events import Values, are_events
 from quorumlab.sim_core.results.outcomes.named import outcomes_of_settings
@@ -73,12 +75,14 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
     MISSING,
+    OBSERVED,
     Threshold,
     parse_threshold,
 )
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
-from quorumlab.sim_core.settings.metrics.names import PREFIX
+from quorumlab.sim_core.settings.metrics.names import PREFIX, own_name, stored_name
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome, Statistic
+from quorumlab.sim_core.text.messages import joined
 
 Evaluate = Callable[[Sequence[str]], Sequence[Mapping[str, float | None]]]
 """Returns each run's values of some expressions, omitting those that cannot be evaluated."""
@@ -113,6 +117,9 @@ def with_outcomes(
     if meanings.defined:
         return with_chosen(runs, [run.metrics for run in runs], outcomes=_given(runs))
     metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
+    metrics = [
+        name if meanings.is_asked_for(name) else meanings.series_of(name) for name in metrics
+    ]
     coded = codes(finished) | summaries_of_codes(finished)
     metrics = [name for name in metrics if name not in coded or meanings.is_asked_for(name)]
     shares = {outcome.name: Proposal([outcome], []) for outcome in share_outcomes(finished)}
@@ -266,7 +273,7 @@ class _Chooser:
     def proposal(self, metric: str) -> Proposal:
         """Return the outcomes that the courses of a metric suggest."""
         if not self.is_open(metric):
-            return Proposal([Outcome(metric, metric, is_given=True)], [])
+            return Proposal([self.series.last(metric)._replace(is_given=True)], [])
         if metric == LENGTH and metric in self._named_by_us and metric not in self.series.courses:
             return Proposal(
                 [Outcome(metric, metric, words="the length of a run", detail="steps")], []
@@ -313,8 +320,11 @@ class _Chooser:
         first: list[Outcome] = []
         further: list[Outcome] = []
         for metric, proposal in proposals.items():
-            if metric == self.series.clock and self.is_open(metric):
+            if stored_name(own_name(metric)) in self._meanings.clocks.values() and self.is_open(
+                metric
+            ):
                 continue
+            last = self.series.last(metric)
             variable = self._variable_of(metric) if self.is_open(metric) else ""
             if variable and metric.endswith(EXTREMES) and f"{variable}.std" in table.names:
                 continue  # the standard deviation says more than the lowest and the highest agent
@@ -323,9 +333,9 @@ class _Chooser:
             ]
             if all(len({*table.values(candidate.name).tolist()}) == 1 for candidate in chosen):
                 chosen = [
-                    candidate for candidate in chosen if candidate.name == metric
+                    each for each in chosen if each.name == last.name
                 ] or chosen  # such as a clock
-            chosen = chosen or [Outcome(metric, metric)]
+            chosen = chosen or [last]
             if metric == LENGTH and metric in self._named_by_us:
                 chosen += self._of_early_ends(table)
             for outcome in chosen:
@@ -348,7 +358,19 @@ class _Chooser:
             if candidate.metric == LENGTH and not candidate.is_minor
         ]
         length_outcomes = length_outcomes if LENGTH in self._named_by_us else []
-        return list(dict.fromkeys([*outcomes[:BEFORE_LENGTH], *length_outcomes, *outcomes]))
+        outcomes = list(dict.fromkeys([*outcomes[:BEFORE_LENGTH], *length_outcomes, *outcomes]))
+        return [self._as_observed(outcome, table) for outcome in outcomes]
+
+    def _as_observed(self, outcome: Outcome, table: _Table) -> Outcome:
+        """Return an outcome that has a mean, and says so, even if some runs of a point have no value."""
+        has_value = ~np.isnan(table.values(outcome.name))
+        if not (self.is_open(outcome.metric) and _differs_within_point(has_value, table)):
+            return outcome
+        return outcome._replace(
+            name=table.add_event(f"{OBSERVED}({outcome.name})"),
+            words=f"{outcome.words or outcome.name} (if it has a value)",
+            detail=f"{outcome.detail or outcome.name}, if it has a value",
+        )
 
     def _is_fixed(self, outcome: Outcome, table: _Table) -> bool:
         """Return whether an outcome is independent of the seed, like one derived from settings."""
@@ -369,7 +391,10 @@ class _Chooser:
         if np.isnan(values).all():
             return False
         if outcome.is_time:  # a run without an outbreak peaks immediately, which would look fast
-            start = min(course.first_step for course in self.series.courses[outcome.metric])
+            courses = self.series.courses[outcome.metric]
+            start = min(
+                course.times[0] if course.times else course.first_step for course in courses
+            )
             return bool((values <= start).mean() < NOTABLE)
         if outcome.name != f"{outcome.metric}.std":
             return True
@@ -383,7 +408,8 @@ class _Chooser:
         metric = outcome.metric
         names = [outcome.name]
         # A series that ends permanently, for example by overflow, still has a mean and a peak.
-        if not any(course.has_gaps for course in self.series.courses.get(metric, ())):
+        has_gaps = any(course.has_gaps for course in self.series.courses.get(metric, ()))
+        if not has_gaps and metric in table.names:
             names.append(metric)
         shares = {name: 1 - np.isfinite(table.values(name)).mean() for name in names}
         notable = [name for name in names if NOTABLE <= shares[name] < 1]
@@ -408,13 +434,15 @@ class _Chooser:
         start = self.series.start
         if start:
             yield f"The answer is about the steps from {start:,} on, after the warm-up."
-        late_means = (
-            outcome
-            for outcome in outcomes
-            if outcome.statistic == Statistic.MEAN and outcome.name.endswith("])")
-        )
-        if any(self.series.have_unequal_lengths(outcome.metric) for outcome in late_means):
+        late = (each for each in outcomes if each.statistic == Statistic.MEAN and "])" in each.name)
+        if any(
+            self._meanings.after_end_of(each.metric) == "last"
+            and self.series.have_unequal_lengths(each.metric)
+            for each in late
+        ):
             yield "A run that has ended counts with its final value in the mean of later steps."
+        if clocks := dict.fromkeys(map(own_name, self._meanings.clocks.values())):
+            yield f"The time axis is the model's {joined(clocks)}."
 
     def _with_roles(self, outcomes: Sequence[Outcome], table: _Table) -> list[Outcome]:
         """Mark as minor the outcomes that repeat a setting or an earlier outcome, or are data."""
@@ -442,9 +470,12 @@ class _Chooser:
 
 def _is_by_chance(name: str, table: _Table) -> bool:
     """Return whether some point has both runs with a value and runs without one."""
-    has_value = np.isfinite(table.values(name)).tolist()
+    return _differs_within_point(np.isfinite(table.values(name)), table)
+
+
+def _differs_within_point(flags: NDArray[np.bool_], table: _Table) -> bool:
     labels = [run.label for run in table.runs]
-    return len({*zip(labels, has_value, strict=True)}) > len({*labels})
+    return len({*zip(labels, flags.tolist(), strict=True)}) > len({*labels})
 
 
 def _are_equal(values: Values, others: Values) -> bool:

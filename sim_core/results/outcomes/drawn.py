@@ -34,7 +34,7 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
         return runs
     known = metric_names(runs)
     chosen = meanings.outcomes or [
-        Outcome(name, name, is_given=True)
+        Outcome(name, meanings.series_of(name), is_given=True)
         for name in (*meanings.main(known), *meanings.beyond_limit(known))
     ]
     clocks = _clocks(ledger, runs)

@@ -106,6 +106,9 @@ def _with_plain_expressions(
         return _with_thresholds(with_expressions(ledger, records, others), thresholds)
     ended = [record for record in records if record.metrics]
     stored = stored_series(ledger, ended, with_columns=True)
+    for parsed in filter(None, (parse_expression(text, stored) for text in wanted)):
+        if all(is_in_empty(run.details, parsed.series) for run in ended) and ended:
+            stored.setdefault(parsed.series, parsed.series)
     expressions = {
         text: replace(parsed, series=stored[parsed.series], clock=stored.get(parsed.clock or ""))
         for text in wanted
@@ -229,7 +232,7 @@ def _value(expression: Expression, run: RunRecord, series: Series) -> float | No
 
 
 def _is_list(run: RunRecord, series: str) -> bool:
-    return any(series in group.series for group in list_groups(run.details))
+    return any(series in each.series and not each.counts_rows for each in list_groups(run.details))
 
 
 def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:
@@ -287,6 +290,12 @@ def expect_named(
         if (formula := arithmetic_in(name)) is not None:
             results = [name for name in formula.operands if not is_numeric_setting(records, name)]
             expect_named(ledger, with_expressions(ledger, records, results), results, key)
+        if name in records[0].meanings.lists:
+            raise ConfigurationError(
+                f"{name} is a list in each run, and has no clock, so its name stands for no number",
+                key=key,
+                advice=f"Write last({name}), mean({name}) or max({name})",
+            )
         if name in records[0].meanings.columns:
             raise ConfigurationError(
                 f"{name} has a value for each row of a table whose rows are not steps in time",

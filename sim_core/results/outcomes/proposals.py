@@ -12,16 +12,14 @@ out, because it may still depend on how the run started. `_window` chooses that 
 In a study of interventions, the courses begin at the first intervention, and no window begins
 earlier.
 
-A function may return a log with a row for each event, whose first column is the time. Each row is
-valid until the next, so a mean over the rows would give a busy minute more weight than a quiet
-hour. The time column is the *clock*. The clock gets no outcome, and means are weighted by it:
-`mean(present, over=time)`.
+A function may return a log with a row for each event. Each row is valid until the next, so a mean over the
+rows would give a busy minute more weight than a quiet hour. Means are therefore weighted by the log's clock:
+`mean(present, over=time)`. The order of a plain list may mean nothing, so its outcomes include its mean.
 """
 
 from __future__ import annotations
 
 import math
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
@@ -30,8 +28,9 @@ import numpy as np
 
 from quorumlab.sim_core.results.records.courses import FEWEST_VALUES, Course, Pattern
 from quorumlab.sim_core.results.records.interventions import first_change
-from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.settings.metrics.expressions import LENGTH, MAX_STEP
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.settings.metrics.expressions import LENGTH, MAX_STEP, last_of
+from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome, Statistic
 
 COMMON = 0.25
@@ -45,8 +44,6 @@ STAYS_AWAY = 0.05
 """After a pulse or a dip, the level also matters if this share of the return is missing."""
 MOST_OF_IT = 0.75
 """Runs have a common second half if most of them cover this share of the longest."""
-OVER_TIME = (Statistic.VALUE, Statistic.MEAN, Statistic.PEAK, Statistic.LOW)
-LIKE_A_TIME = re.compile(r"(?i)(.*\.)?(t|now|clock|(.*[ _])?time(stamp)?|sim_?time)( *[(\[].*)?")
 
 
 class Proposal(NamedTuple):
@@ -62,6 +59,7 @@ class Proposer:
 
     def __init__(self, runs: Sequence[RunRecord]) -> None:
         self._runs = runs
+        self._meanings = meanings_of(runs)
         self.courses: dict[str, list[Course]] = {}
         for run in runs:
             for metric, course in run.courses.items():
@@ -81,55 +79,42 @@ class Proposer:
         """Whether the runs are from another program's table. Its steps may be years or seconds."""
         self._are_lists = self.horizons == {1}
         """Whether the series are lists returned by a function, which need not be time series."""
-        self.clock = self._clock() if self._are_lists else None
-        """The series with the time of each row, if the rows are unevenly spaced in time."""
 
-    def _clock(self) -> str | None:
-        names = next((run.metrics for run in self._runs if run.courses), ())
-        first = next((name for name in names if name in self.courses), None)
-        if first is None or not LIKE_A_TIME.fullmatch(first):
-            return None
-        courses = self.courses[first]
-        is_clock = all(course.is_total for course in courses) and len(self.courses) > 1
-        return first if is_clock and not all(course.is_even for course in courses) else None
-
-    def _is_logged(self, metric: str) -> bool:
-        """Return whether a series has a value for each time of the clock."""
-        run_courses = (
-            run.courses for run in self._runs if {metric, self.clock} <= run.courses.keys()
+    def last(self, metric: str) -> Outcome:
+        """Return the outcome that is the last value of a series, or else the metric itself."""
+        if metric not in self._meanings.lists:
+            return Outcome(metric, metric)
+        return Outcome(
+            last_of(metric), metric, words=f"the last value of {metric}", detail="last value"
         )
-        same_ends = [
-            courses[metric].last_step == courses[str(self.clock)].last_step
-            for courses in run_courses
-        ]
-        return bool(same_ends) and all(same_ends)
 
     def proposal(self, metric: str) -> Proposal:
         """Return the outcomes that suit the pattern of a series."""
-        proposed = self._by_pattern(metric)
-        if not self._is_logged(metric):
-            return proposed
+        first, further = self._by_pattern(metric)
+        courses = self.courses.get(metric, [])
+        if metric in self._meanings.lists:
+            has_mean = any(each.statistic == Statistic.MEAN for each in (*first, *further))
+            is_changing = any(course.pattern != Pattern.CONSTANT for course in courses)
+            means = [_mean(metric, "", "all its values")] if is_changing and not has_mean else []
+            return Proposal(first, [*further, *means])
+        clock = self._meanings.clock_of(metric)
+        if clock is None or all(course.is_even for course in courses):
+            return Proposal(first, further)
         # A spread over rows and a row number say nothing about behaviour over time.
-        further = [outcome for outcome in proposed.further if outcome.statistic in OVER_TIME]
-        first, further = (
-            [*map(self._weighted, outcomes)] for outcomes in (proposed.first, further)
+        has_times = metric in self._meanings.axes
+        further = [
+            each
+            for each in further
+            if each.statistic != Statistic.SPREAD and (has_times or not each.is_time)
+        ]
+        return Proposal(
+            *([_weighted(each, own_name(clock)) for each in part] for part in (first, further))
         )
-        return Proposal(first, further)
-
-    def _weighted(self, outcome: Outcome) -> Outcome:
-        if outcome.statistic != Statistic.MEAN:
-            return outcome
-        name = f"{outcome.name.removesuffix(')')}, over={self.clock})"
-        span = str(self.clock)
-        if outcome.name.endswith("])"):
-            span += f" ({outcome.detail.removeprefix('mean of ')})"
-        words = f"{outcome.metric}, averaged over {span}"
-        return outcome._replace(name=name, words=words, detail=f"mean over {span}")
 
     def _by_pattern(self, metric: str) -> Proposal:
         courses = self.courses.get(metric, [])
         changing = [course for course in courses if course.pattern != Pattern.CONSTANT]
-        last = Outcome(metric, metric)
+        last = self.last(metric)
         if not changing:
             return Proposal([last._replace(is_minor=bool(courses) and self._has_changes)], [])
         votes = Counter(course.pattern for course in changing)
@@ -143,6 +128,7 @@ class Proposer:
             extreme, time = (_of_pulse if excursion == Pattern.PULSE else _of_dip)(
                 metric, self.start
             )
+            time = self._on_axis(time)
             origin = float(excursion == Pattern.DIP)
             if sum(abs(course.end_height - origin) > STAYS_AWAY for course in changing) < min_votes:
                 return Proposal([extreme], [time])
@@ -151,18 +137,30 @@ class Proposer:
             return Proposal([extreme, level[0]], [time])
         if fluctuates and self._end_by_themselves(changing):
             return Proposal([last], level[:1])  # the state that has ended the run comes first
-        if not fluctuates and len({run.metrics.get(metric) for run in self._runs}) == 1:
+        if not fluctuates and len({run.metrics.get(last.name) for run in self._runs}) == 1:
             # All runs end at the same value, as when everyone has adopted. Only their paths can
             # differ.
-            return Proposal([_mean(metric, *self._whole), last], [])
+            whole = ("", "all its values") if metric in self._meanings.lists else self._whole
+            return Proposal([_mean(metric, *whole), last], [])
         return Proposal(level[:1], level[1:])
 
+    def _on_axis(self, time: Outcome) -> Outcome:
+        """Return the place of a peak or a dip, in words that name a returned series' axis."""
+        axis = self._meanings.axes.get(time.metric)
+        if axis is None:
+            return time
+        name = own_name(axis).rpartition(".")[2]
+        is_clock = self._meanings.clock_of(time.metric) is not None
+        words = time.words.replace(
+            "the time to", "the time of" if is_clock else f"the {name} at", 1
+        )
+        return time._replace(words=words, detail=time.detail.replace("step of", f"{name} at", 1))
+
     def _of_fluctuation(self, metric: str, courses: Sequence[Course]) -> Iterator[Outcome]:
-        window, span = self._window(courses)
+        window, span = self._window(metric, courses)
         yield _mean(metric, window, span)
         if window and self.have_unequal_lengths(metric):
-            # A window repeats the final state of a run that has ended, which would lower the
-            # spread.
+            # The window goes on after the end of a run, which would lower the spread.
             if _has_start_up(courses):
                 return
             window, span = self._whole
@@ -178,16 +176,27 @@ class Proposer:
         lengths = {(run.horizon, run.details.get(LENGTH, run.horizon)) for run in self._runs}
         return not self._are_lists and len(lengths) > len(self.horizons)
 
-    def _window(self, courses: Sequence[Course]) -> tuple[str, str]:
+    def _window(self, metric: str, courses: Sequence[Course]) -> tuple[str, str]:
         """Return the part of a fluctuating series to describe, as a slice and in words."""
         first = min(course.first_step for course in courses)
         ends = [course.last_step + 1 for course in courses]
+        times = [course.times for course in courses if course.times]
+        if times:
+            middle = float(f"{min((begin + end) / 2 for begin, end in times):.3g}")
+            has_half = all(begin < middle < end < 10 * middle for begin, end in times)
+            if _has_start_up(courses) and has_half and 1e-3 <= middle <= MAX_STEP:
+                return f"[{middle:.12g}:]", f"the times from {middle:,.12g} on"
+            return "", "all its values"
         if self._are_lists:
             n = int(min(ends)) // 2
-            if _has_start_up(courses) and n >= max(FEWEST_VALUES, max(ends) / 10):
+            has_half = n >= max(FEWEST_VALUES, max(ends) / 10) and metric not in self._meanings.axes
+            if _has_start_up(courses) and has_half:
                 return f"[-{n}:]", f"its last {n:,} values"
             return "", "all its values"
+        goes_on = self._meanings.after_end_of(metric) in ("last", "zero")
         if self._end_by_themselves(courses) or max(ends) > MAX_STEP:
+            return self._whole
+        if self.have_unequal_lengths(metric) and not goes_on and not self.is_table:
             return self._whole
         if len(self.horizons) > 1:
             n = max(1, (min(self.horizons) - self.start) // 2)
@@ -198,9 +207,11 @@ class Proposer:
             is_late_half = 0 <= start <= first + MOST_OF_IT * (last - first)
             return (f"[{start}:]", f"the steps from {start} on") if is_late_half else self._whole
         (horizon,) = self.horizons
-        stop = max(run.details.get(LENGTH, horizon) for run in self._runs)
-        middle = (self.start + stop) // 2
-        window = f"[{middle}:]" if stop == horizon else f"[{middle}:{stop}]"
+        first_step = self._runs[0].first_step
+        length = max(run.details.get(LENGTH, horizon) for run in self._runs)
+        stop = length + first_step
+        middle = (max(self.start, first_step) + stop) // 2
+        window = f"[{middle}:]" if length == horizon else f"[{middle}:{stop}]"
         return window, f"the last {stop - middle:,} steps"
 
     def _end_by_themselves(self, courses: Sequence[Course]) -> bool:
@@ -219,6 +230,17 @@ def _has_start_up(courses: Sequence[Course]) -> bool:
 def _mean(metric: str, window: str, span: str) -> Outcome:
     words = f"{metric}, averaged over {span}"
     return Outcome(f"mean({metric}{window})", metric, Statistic.MEAN, words, f"mean of {span}")
+
+
+def _weighted(outcome: Outcome, clock: str) -> Outcome:
+    if outcome.statistic != Statistic.MEAN:
+        return outcome
+    name = f"{outcome.name.removesuffix(')')}, over={clock})"
+    span = clock
+    if outcome.name.endswith("])"):
+        span += f" ({outcome.detail.removeprefix('mean of ')})"
+    words = f"{outcome.metric}, averaged over {span}"
+    return outcome._replace(name=name, words=words, detail=f"mean over {span}")
 
 
 def _of_pulse(metric: str, start: int) -> tuple[Outcome, Outcome]:

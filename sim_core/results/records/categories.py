@@ -36,6 +36,8 @@ from quorumlab.sim_core.text.messages import listed
 
 MAX_VALUES = 12
 """A category with more values gets no outcomes. Its shares can still be named."""
+MAX_CATEGORIES = 50
+"""Further categories get no outcomes either."""
 NEARLY_EVERY_RUN = 0.75
 """A category is an identifier if its number of values exceeds this fraction of the runs."""
 UNKNOWN = "unknown_categories"
@@ -67,7 +69,7 @@ def codes(runs: Iterable[RunRecord]) -> set[str]:
 
 def share_outcomes(runs: Sequence[RunRecord]) -> Iterator[Outcome]:
     """Yield the share of each value, for the categories of finished runs that are results."""
-    for name in category_names(runs):
+    for name in category_names(runs)[:MAX_CATEGORIES]:
         values = _values_of(runs, name)
         is_in_all = all(name in categories_of(run) for run in runs)
         is_constant = is_in_all and len(values) == 1

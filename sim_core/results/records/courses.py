@@ -61,8 +61,10 @@ class Course(NamedTuple):
     values: Values | None = None
     has_gaps: bool = False
     """Whether a value is missing between the first and the last value."""
-    is_even: bool = False
-    """Whether the series changes by the same amount at each step."""
+    is_even: bool = True
+    """Whether the values are recorded at equal intervals, unlike the events of a log."""
+    times: tuple[float, float] | None = None
+    """The first and the last time, if a clock is the series' axis."""
 
     def at(self, step: float) -> float:
         """Return the last value up to a step, or NaN if there is none."""
@@ -112,7 +114,6 @@ def course_of(values: Values, steps: Values | None = None) -> Course | None:
         drift=drift,
         end_height=end_height,
         has_gaps=bool(indices[-1] - indices[0] >= len(indices)),
-        is_even=bool(np.allclose(np.diff(scaled, 2), 0, atol=1e-12)),
     )
     return course if steps is None else course._replace(steps=steps[indices], values=values)
 

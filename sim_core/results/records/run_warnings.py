@@ -15,6 +15,7 @@ from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.sim_core.text.doubts import Doubt, merged
 
 LAST_VALUE = "last-value"
+"""A warning of earlier releases, that the name of a list stands for its last value."""
 ONLY_CATEGORIES = "only-categories"
 
 
@@ -37,14 +38,6 @@ def _categories_differ(records: Sequence[RunRecord]) -> bool:
     """Return whether some category is a result, and not only a status such as "ok" or a path."""
     finished = [record for record in records if record.state == State.FINISHED]
     return any(share_outcomes(finished))
-
-
-def last_value_doubts(records: Sequence[RunRecord]) -> list[Doubt]:
-    """Return the warning that a list stands for its last value.
-
-    Answers with outcomes do not need this warning.
-    """
-    return [warning for warning in _of_model(records) if warning.code == LAST_VALUE]
 
 
 def _of_model(records: Sequence[RunRecord]) -> list[Doubt]:

@@ -22,7 +22,12 @@ from quorumlab.sim_core.results.records.record import (
 )
 from quorumlab.sim_core.results.records.state_counts import count_names, with_zero_counts
 from quorumlab.sim_core.results.records.units import converted_series
-from quorumlab.sim_core.runs.records.stored import IN_TABLES, LAST_COLLECTED, table_columns
+from quorumlab.sim_core.runs.records.stored import (
+    LAST_COLLECTED,
+    descriptions,
+    list_groups,
+    table_columns,
+)
 from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
@@ -80,11 +85,24 @@ def series_of(
                 if (name not in record.meanings.columns if names is None else name in names)
             }
             selected = converted_series(selected, record.stored.scales)
-            if names and IN_TABLES in record.details:
-                from quorumlab.sim_core.results.tables.named_rows import series_in_tables
-
-                selected |= series_in_tables(ledger.workspace, record, names)
+            if names:
+                selected |= _long_columns(ledger, record, names)
             yield record, selected
+
+
+def _long_columns(ledger: Ledger, run: RunRecord, names: Collection[str]) -> Series:
+    """Return those of the named series that are columns of a table too long to have a copy in the ledger."""
+    series: Series = {}
+    for group in list_groups(run.details):
+        wanted = {name: column for name, column in group.columns.items() if name in names}
+        if wanted and group.table in descriptions(run.details):
+            from quorumlab.sim_core.results.tables.run_tables import (
+                columns_of_run,  # imports pandas
+            )
+
+            found = columns_of_run(ledger.workspace, run, group.table, list(wanted.values()))
+            series |= {name: found[column] for name, column in wanted.items()}
+    return series
 
 
 def _from_step_0(series: Series, run: RunRecord) -> Series:
@@ -112,7 +130,9 @@ def stored_series(
     )
     if table is None:
         names = series_names(ledger, [record.number for record in records])
-        names += sorted(count_names(records).difference(names))
+        groups = (group for run in records for group in list_groups(run.details))
+        elsewhere = count_names(records).union(*(group.columns for group in groups))
+        names += sorted(elsewhere.difference(names))
     else:
         names = list(table.columns.drop(["run", "step"]))
     hidden = table_columns(record.details for record in records)
@@ -149,6 +169,7 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     meanings = meanings_of(records)
     known = metric_names(ended)
     shown = [*meanings.main(known), *meanings.beyond_limit(known)][:MAX_WITH_COURSES]
+    shown = list(map(meanings.series_of, shown))
     n_values = len(shown) * max(record.steps for record in ended)
     n_runs = min(MOST_COURSES, max(FEWEST_COURSES, VALUES_OF_COURSES // max(n_values, 1)))
     sample = _sample(ended, n_runs)
@@ -160,12 +181,18 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     mismatched = set[str]()
     with_steps = set[str]()
     start = first_change(ended)
-    for record, series in series_of(ledger, sample, set(names.values())):
+    for record, series in series_of(ledger, sample, {*names.values(), *meanings.axes.values()}):
         run_courses = courses[record.number] = {}
         for name, key in names.items():
             values = series.get(key, np.empty(0))
             after_change = np.where(np.arange(len(values)) < start, np.nan, values)
             course = course_of(after_change)
+            clock = series.get(meanings.clock_of(key) or "", values[:0])
+            if course and len(clock) == len(values):
+                is_even = np.allclose(np.diff(clock)[:-1], np.diff(clock)[:1], rtol=1e-6, atol=0)
+                course = course._replace(is_even=bool(is_even))
+                if key in meanings.axes:
+                    course = course._replace(times=(float(clock[0]), float(clock[-1])))
             if course:
                 run_courses[name] = course
                 with_steps.update([name] if course.last_step > course.first_step else [])

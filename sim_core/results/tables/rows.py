@@ -32,19 +32,14 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.results.lists import without_metrics
 from quorumlab.sim_core.results.records.categories import UNKNOWN, categories_of
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns
 from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, metric_names
-from quorumlab.sim_core.results.tables.conditions import (
-    series_of_conditions,
-    without_conditions,
-    without_metrics,
-)
 from quorumlab.sim_core.results.tables.run_tables import RunTables, table_names
 from quorumlab.sim_core.runs.planning.plan import BASE_POINT
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.point_values import Scalar, flatten, plain_name
-from quorumlab.sim_core.runs.records.conditions import names_from
 from quorumlab.sim_core.runs.records.row_keys import (
     KeyColumns,
     RowKey,
@@ -54,8 +49,9 @@ from quorumlab.sim_core.runs.records.row_keys import (
     unshared_rows,
 )
 from quorumlab.sim_core.runs.records.schemas import is_number
-from quorumlab.sim_core.runs.records.stored import EMPTY
+from quorumlab.sim_core.runs.records.stored import list_groups
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.metrics.expressions import last_of
 from quorumlab.sim_core.settings.metrics.names import (
     COST,
     RESOURCES,
@@ -97,14 +93,14 @@ def as_rows(workspace: Path, records: list[RunRecord], within: Sequence[str]) ->
         doubt = Doubt(UNREAD, f"{SECTION}: the table has no rows in any run")
     except UserError as error:
         doubt = Doubt(UNUSABLE if isinstance(error, ConfigurationError) else UNREAD, str(error))
-    first, *others = without_conditions(records)
+    first, *others = records
     return [first.with_warnings([doubt]), *others]
 
 
 def _read(workspace: Path, finished: Sequence[RunRecord], within: Sequence[str]) -> _Table | None:
     """Return the table that has the columns, or None if it is empty so far."""
     tables = {name: RunTables(workspace, finished, name) for name in table_names(finished)}
-    empty = {name for run in finished for name in run.details.get(EMPTY, ())} - tables.keys()
+    empty = {name or "result" for run in finished for name in run.details.get("empty", ())}
 
     def example(name: str) -> pa.Table:
         parts = tables[name].parts
@@ -114,7 +110,9 @@ def _read(workspace: Path, finished: Sequence[RunRecord], within: Sequence[str])
     try:
         keys = key_columns(within, {name: each.names for name, each in schemas.items()}, example)
     except ConfigurationError:
-        if empty:  # an empty list has no columns, so it may be the table that is meant
+        if (
+            empty - tables.keys()
+        ):  # an empty list has no columns, so it may be the table that is meant
             return None
         raise
     others = [column for column in schemas[keys.table] if column.name not in keys.names]
@@ -135,9 +133,7 @@ def _is_string(kind: pa.DataType) -> bool:
 
 def _split(records: Sequence[RunRecord], table: _Table) -> list[RunRecord]:
     _expect_new_factors(records, table.keys)
-    of_table = _metrics_from(table, records)
-    others = series_of_conditions(records, apart_from=table.keys.table)
-    runs = without_metrics(records, {*of_table, *others})
+    runs = _without_table(records, table.keys.table)
     points = [list(own) for _, own in groupby(runs, attrgetter("point_index"))]
     keys = _keys_of_points(points, table)
     maker = _RowMaker(table, runs)
@@ -160,14 +156,17 @@ def _expect_new_factors(records: Sequence[RunRecord], keys: KeyColumns) -> None:
         )
 
 
-def _metrics_from(table: _Table, records: Sequence[RunRecord]) -> list[str]:
-    """Return the stored names of the metrics that the model's process has read from the table."""
-    names = dict.fromkeys(own_name(name) for name in metric_names(records) if name not in RESOURCES)
-    found = names_from(table.keys.table, table.example.column_names, names)
-    if not found:  # a table of names and values gives a metric for each name
-        row_names = {key[0] for rows in table.rows.values() for key in rows}
-        found = [name for name in names if name in row_names]
-    return list(map(stored_name, found))
+def _without_table(records: Sequence[RunRecord], table: str) -> list[RunRecord]:
+    """Return the runs without the metrics and series that come from a table."""
+    groups = [each for run in records for each in list_groups(run.details) if each.table == table]
+    stored = {
+        name for each in groups for name in (*each.series, *(each.cells or ()), *each.categories)
+    }
+    names = {*stored, *map(own_name, stored)}.difference(RESOURCES)
+    meanings = records[0].meanings
+    meanings = replace(meanings, columns=meanings.columns | names, lists=meanings.lists - names)
+    runs = without_metrics(records, {*names, *map(last_of, names)})
+    return [replace(run, meanings=meanings) for run in runs]
 
 
 def _keys_of_points(points: Sequence[Sequence[RunRecord]], table: _Table) -> list[list[RowKey]]:

@@ -65,6 +65,8 @@ class ListGroup(NamedTuple):
     """For each series of pandas with a numeric index, the series of that index."""
     own_clocks: Sequence[str] = ()
     """Those indexes that could be clocks."""
+    counts_rows: bool = False
+    """Whether an earlier release has stored the run, whose windows are slices of rows even with a clock."""
 
 
 class Description(NamedTuple):

@@ -319,6 +319,11 @@ def _is_balanced(text: str) -> bool:
     return min(accumulate((sign == "(") - (sign == ")") for sign in text)) >= 0
 
 
+def last_of(series: str) -> str:
+    """Return the name of a plain list's last value."""
+    return f"last({series})"
+
+
 def in_group(metric: str, column: str, value: str) -> str:
     """Return the name of a metric within a group, see `IN_GROUP`."""
     return f"{metric}[{column}={value}]"

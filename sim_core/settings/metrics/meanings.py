@@ -20,6 +20,7 @@ from quorumlab.sim_core.settings.metrics.expressions import (
     OBSERVED,
     Expression,
     is_malformed,
+    last_of,
     parse_expression,
     parse_threshold,
 )
@@ -116,6 +117,8 @@ class Meanings:
     """The series whose values are the rows of a table of conditions, and not steps in time."""
     lists: frozenset[str] = frozenset()
     """The series without a value under their bare name, since their order may mean nothing."""
+    clocks: Mapping[str, str] = field(default_factory=dict)
+    """For a returned series, the stored name of its clock."""
     axes: Mapping[str, str] = field(default_factory=dict)
     """For a returned series, the stored name of its clock or index. Other series count steps."""
     after_end: str | Mapping[str, str] | None = None
@@ -145,7 +148,12 @@ class Meanings:
 
     def clock_of(self, series: str) -> str | None:
         """Return the stored name of a returned series' clock. An index that is no time does not count."""
-        return None if series in self.lists else self.axes.get(series)
+        return self.clocks.get(series)
+
+    def series_of(self, metric: str) -> str:
+        """Return the plain list whose last value a metric is, or else the metric itself."""
+        series = metric.removeprefix("last(").removesuffix(")")
+        return series if series in self.lists and metric == last_of(series) else metric
 
     def after_end_of(self, series: str) -> str | None:
         """Return what the study says about a series after the end of a run, if anything."""
@@ -291,17 +299,23 @@ class Meanings:
     def _chosen_by_user(self, present: Mapping[str, None]) -> list[str]:
         """Return the named outcomes, or else the metrics that are declared as main ones."""
         return [name for name in self.defined if name in present] or [
-            name for name, metric in self.declared.items() if metric.is_main and name in present
+            shown
+            for name, metric in self.declared.items()
+            if metric.is_main
+            and (shown := last_of(name) if name in self.lists else name) in present
         ]
 
     def _reported(self, present: Mapping[str, None]) -> list[str]:
         """Return the model's metrics, each once, the declared ones first."""
         own = (n for n in present if n not in RESOURCE_METRICS and not self.is_copy(n, present))
         own = (name for name in own if name not in self.added)
-        return sorted(own, key=lambda name: name not in self.declared)
+        return sorted(own, key=lambda name: self.series_of(name) not in self.declared)
 
     def is_copy(self, name: str, present: Container[str]) -> bool:
         """Return whether `metrics.NAME` only repeats NAME."""
+        series = self.series_of(name)
+        if series != name:
+            return series != own_name(series) and last_of(own_name(series)) in present
         own = name.removeprefix(PREFIX)
         is_taken = own in RESOURCE_METRICS or (own == COST and self.has_cost)
         return own != name and own in RESERVED and own in present and not is_taken
@@ -340,6 +354,7 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
         titles={key: title for each in reversed(distinct) for key, title in each.titles.items()},
         columns=frozenset().union(*(each.columns for each in distinct)),
         lists=frozenset().union(*(each.lists for each in distinct)),
+        clocks={name: clock for each in reversed(distinct) for name, clock in each.clocks.items()},
         axes={name: axis for each in reversed(distinct) for name, axis in each.axes.items()},
         after_end=next((each.after_end for each in distinct), None),
         figures=next((each.figures for each in distinct), {}),

@@ -1,0 +1,173 @@
+"""Choose what the lists and tables of calls mean, once for all runs of an experiment.
+
+The ledger has the last value of each list under its name, and a `ListGroup` that describes it. A choice
+is made only if every run allows it, so no name means one thing in some runs and another in the rest.
+
+    in all runs, the list has               its name stands for          its axis is
+    the same clock                          its final value              that clock
+    an order in time, as printed lines do   its final value              the position
+    at most one row, in a table             that value                   the position
+    a few rows with distinct labels         nothing, but each cell has   the position
+    anything else                           nothing: see `last(NAME)`    the position, or an index of pandas
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from quorumlab.sim_core.results.records.categories import categories_of
+from quorumlab.sim_core.results.records.chance import replicates_differ
+from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.state_counts import COUNTERS
+from quorumlab.sim_core.runs.records.stored import ListGroup, list_groups, table_columns
+from quorumlab.sim_core.settings.metrics.expressions import last_of
+from quorumlab.sim_core.settings.metrics.names import RESOURCES, own_name, under_own_names
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import joined, listed
+
+
+@dataclass
+class _Choice:
+    """The meaning of an experiment's lists, by their stored names."""
+
+    clocks: dict[str, str] = field(default_factory=dict)
+    axes: dict[str, str] = field(default_factory=dict)
+    lists: set[str] = field(default_factory=set)
+    """The series whose last value is only known as `last(NAME)`."""
+    columns: set[str] = field(default_factory=set)
+    """The series that are no courses in time, and give no metric."""
+    unnamed: set[str] = field(default_factory=set)
+    """The other metrics and categories that not all runs could have."""
+    advice: list[Doubt] = field(default_factory=list)
+
+
+def with_lists_read(records: list[RunRecord], *, advises: bool) -> list[RunRecord]:
+    """Return runs with the names that all of them can have, and with the axes of their series.
+
+    `advises` adds a warning about each table whose rows give no outcome unless the study names one.
+    """
+    groups = [group for run in records for group in list_groups(run.details)]
+    outgrown = table_columns(run.details for run in records)
+    if not (groups or outgrown):
+        return records
+    choice = _Choice(columns=outgrown)
+    _choose_for_tables(groups, choice)
+    _choose_for_series(groups, choice)
+    meanings = replace(
+        records[0].meanings,
+        clocks=under_own_names(choice.clocks, taken=()),
+        axes=under_own_names(choice.axes, taken=()),
+        lists=_with_own_names(choice.lists),
+        columns=_with_own_names(choice.columns),
+    )
+    dropped = meanings.columns | _with_own_names(choice.unnamed)
+    runs = without_metrics(records, dropped, renamed=meanings.lists)
+    runs = [replace(run, meanings=meanings) for run in runs]
+    runs[0] = runs[0].with_warnings(choice.advice if advises else [])
+    return runs
+
+
+def _choose_for_tables(groups: Sequence[ListGroup], choice: _Choice) -> None:
+    by_table: dict[str, list[ListGroup]] = {}
+    for group in groups:
+        if group.table is not None:
+            by_table.setdefault(group.table, []).append(group)
+    for table, own in by_table.items():
+        series = list(dict.fromkeys(name for group in own for name in group.series))
+        is_single_row = all(group.length == 1 and group.series for group in own)
+        has_cells = not is_single_row and all(group.cells is not None for group in own)
+        if not has_cells:
+            choice.unnamed.update(name for group in own for name in group.cells or ())
+        if is_single_row:
+            continue
+        choice.unnamed.update(name for group in own for name in group.categories)
+        strings = list(dict.fromkeys(name for group in own for name in group.strings))
+        is_course = _common_clock(own) is not None or all(group.is_ordered for group in own)
+        if has_cells or (strings and not is_course):
+            choice.columns.update(series)
+            choice.advice += _advice(table, strings, series) if series and not has_cells else ()
+
+
+def _choose_for_series(groups: Sequence[ListGroup], choice: _Choice) -> None:
+    by_series: dict[str, list[ListGroup]] = {}
+    for group in groups:
+        for name in group.series:
+            by_series.setdefault(name, []).append(group)
+    for name, own in by_series.items():
+        index = next((group.indexes[name] for group in own if name in group.indexes), None)
+        clock = _common_clock(own)
+        if clock is None and all(index in group.own_clocks for group in own):
+            clock = index
+        if index is not None:
+            choice.unnamed.add(index)
+        if (axis := clock or index) is not None and not own[0].counts_rows:
+            choice.axes[name] = axis
+        if name in choice.columns:
+            continue
+        is_single_row = all(group.table is not None and group.length == 1 for group in own)
+        if clock is not None:
+            choice.clocks[name] = clock
+        elif not (is_single_row or all(group.is_ordered for group in own)):
+            choice.lists.add(name)
+
+
+def _common_clock(groups: Sequence[ListGroup]) -> str | None:
+    """Return the first series that can be the clock in every run. Single rows do not show that."""
+    if all(group.length == 1 for group in groups):
+        return None
+    clocks = (name for name in groups[0].clocks if all(name in group.clocks for group in groups))
+    return next(clocks, None)
+
+
+def _with_own_names(stored: Collection[str]) -> frozenset[str]:
+    return frozenset(under_own_names(dict.fromkeys(stored), taken=RESOURCES))
+
+
+def _advice(table: str, strings: Sequence[str], series: Sequence[str]) -> Iterator[Doubt]:
+    numbers = list(map(own_name, series))
+    yield Doubt(
+        "no-course-in-time",
+        f"The rows of the table {table} differ in {joined(strings)} and have no clock, "
+        f"so they are not steps in time, and nothing is averaged over them: {listed(numbers)}",
+        (table,),
+        "To compare the rows, name all columns that identify one, as in "
+        f"within=[{strings[0]},...]. To average them, name an outcome such as mean({numbers[-1]}).",
+    )
+
+
+def without_metrics(
+    records: Sequence[RunRecord], names: Collection[str], renamed: Collection[str] = ()
+) -> list[RunRecord]:
+    """Return the runs without some metrics and categories, and with `last(NAME)` for the `renamed`."""
+    if not (names or renamed):
+        return list(records)
+    # The metrics that remain may be the same in all replicates.
+    note = {"replicates_differ": True} if names and replicates_differ(records) else {}
+    new_names = {name: last_of(name) for name in renamed}
+    columns = MetricColumns()
+    runs = []
+    for run in records:
+        values = as_dict(run.metrics).items()
+        metrics = {new_names.get(name, name): value for name, value in values if name not in names}
+        details = _without_notes(run, names) | note
+        runs.append(replace(run, metrics=columns.add(metrics), details=details))
+    return runs
+
+
+def _without_notes(run: RunRecord, names: Collection[str]) -> dict[str, Any]:
+    """Return a run's details without the categories and the counts of these names."""
+    details = dict(run.details)
+    if categories := categories_of(run):
+        details["categories"] = {
+            key: value for key, value in categories.items() if key not in names
+        }
+    counters: Mapping[str, Any] = details.get(COUNTERS, {})
+    if counters:
+        details[COUNTERS] = {
+            counter: noted | {"names": [name for name in noted["names"] if name not in names]}
+            for counter, noted in counters.items()
+        }
+    return details
