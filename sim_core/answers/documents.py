@@ -62,7 +62,8 @@ def document_of(report: Report) -> dict[str, Any]:
         "percentiles": [percentile._asdict() for percentile in distributions.percentiles],
         "tornados": list(map(_of_tornado, report.tornados)),
         "differing_steps": [
-            {"metric": bands.metric, "point": label, "side": side, "first": first, "last": last}
+            {"metric": bands.metric, "point": label, "side": side}
+            | {"first": bands.axis.places.item(first), "last": bands.axis.places.item(last)}
             for bands in distributions.bands
             for label in bands.differences
             for side, first, last in bands.spans(label)

@@ -6,6 +6,8 @@ import math
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from quorumlab.sim_core.answers.comparisons.cautions import caveats_of
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.statements import Claim, Statement, stated
@@ -43,7 +45,10 @@ def _course(bands: Bands, label: str, names: Names) -> str:
     baseline = names.mention(bands.baseline)
     spans = [(side, _when(bands, first, last)) for side, first, last in bands.spans(label)]
     if not spans:
-        return f"differs clearly from {baseline} at no {bands.unit}"
+        is_cut = np.isnan(bands.differences[label].mean[-1])
+        return f"differs clearly from {baseline} at no {bands.unit}" + " that all runs reach" * int(
+            is_cut
+        )
     (side, when), *later = spans[:MAX_SPANS]
     parts = [f"is {side} than with {baseline} {when}", *map(" ".join, later)]
     parts += [f"differs in {len(spans) - MAX_SPANS} more spans"] if spans[MAX_SPANS:] else []
@@ -51,7 +56,7 @@ def _course(bands: Bands, label: str, names: Names) -> str:
 
 
 def _when(bands: Bands, first: int, last: int) -> str:
-    start, end = (f"{bands.time.unit} {bands.time.at(step):g}" for step in (first, last))
+    start, end = (f"{bands.axis.unit} {bands.axis.times[index]:g}" for index in (first, last))
     return f"at {start}" if first == last else f"from {start} to {end}"
 
 

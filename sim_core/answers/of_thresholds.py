@@ -176,7 +176,17 @@ def _finding(boundary: Boundary, line: Line) -> str:
 
 
 def _side(boundary: Boundary, line: Line) -> str:
-    """Say on which side a curve without a threshold stays."""
+    """Say on which side a curve without a threshold stays, and for which times that is known."""
+    words = _side_in_words(boundary, line)
+    times = [x for x, sample in line.search.curve.items() if sample.n_values]
+    if not (line.is_cut and times):
+        return words
+    return (
+        f"{words} while all runs have a value ({boundary.x_name} {min(times):g} to {max(times):g})"
+    )
+
+
+def _side_in_words(boundary: Boundary, line: Line) -> str:
     sides = line.search.sides
     sure = sides.below or sides.above
     side, other = ("below", "above") if sides.below else ("above", "below")
@@ -225,6 +235,8 @@ def _cautions(boundary: Boundary) -> Iterator[str]:
         for line in lines
         if any(0 < each.n_values < each.n_runs for each in line.search.curve.values())
     ]
+    is_summary = len(lines) > MAX_IN_A_SENTENCE
+    cut = [line for line in lines if line.is_cut and (line.crossings or is_summary)]
     doubtful = [line for line in lines if line.crossings and line.search.sides.doubtful]
     at_limit = [line for line in lines if line.search.is_at_limit]
     stuck = [
@@ -237,6 +249,7 @@ def _cautions(boundary: Boundary) -> Iterator[str]:
     for concerned, words in (
         (failed, "points with a failed run are left out"),
         (lacking, "runs without a value are left out"),
+        (cut, "times at which a run has no value are left out"),
         (doubtful, "it may cross again, but the runs are too few to show that"),
         (at_limit, f"the search has stopped at {key}.max_runs={boundary.asked.max_runs}"),
         (stuck, f"no further value of {boundary.x_name} can narrow the interval to half_width"),

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import groupby
 
 import numpy as np
 
 from quorumlab.sim_core.inference.comparison import by_p_value
-from quorumlab.sim_core.inference.descriptive.bands import Bands, bands_of
+from quorumlab.sim_core.inference.descriptive.bands import Bands, TimeAxis, bands_of
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface.lengths import OPEN
@@ -17,12 +18,14 @@ from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
+from quorumlab.sim_core.results.series.batches import Batch
 from quorumlab.sim_core.results.series.curves import DrawMeans, Seed, series_behind
+from quorumlab.sim_core.results.series.running_sums import RunningSums
 from quorumlab.sim_core.results.series.spans import Spans
-from quorumlab.sim_core.results.series.steps import steps_in_parts
+from quorumlab.sim_core.results.series.steps import axes_of, column_of, steps_in_parts
 from quorumlab.sim_core.results.series.stored_series import stored_series
 from quorumlab.sim_core.settings.experiment import TimeConfig
-from quorumlab.sim_core.settings.metrics.names import COLUMNS, PREFIX
+from quorumlab.sim_core.settings.figures import STEP
 
 MAX_SERIES = 3
 MAX_POINTS = 8
@@ -98,8 +101,8 @@ def read_bands(
 ) -> Bands | None:
     """Return the bands of a series of finished runs, or None if it has only one step.
 
-    Runs that stopped early keep their final value, and counts are cumulative. The seeds of one draw
-    count as one pair.
+    A series with a clock is read over that clock. Runs that end early follow `after_end`, and counts
+    are cumulative. The seeds of one draw count as one pair.
 
     Args:
         ledger: The ledger of the runs.
@@ -110,26 +113,60 @@ def read_bands(
         time: The experiment's time settings.
     """
     key = stored_series(ledger, runs[:MAX_POINTS])[name]
-    column = PREFIX + key if key in COLUMNS else key
-    steps_of = partial(steps_in_parts, ledger, names=[key])
-    n_steps = max(run.steps if run.horizon == OPEN else run.horizon for run in runs)
+    column = column_of(key)
+    meanings = meanings_of(runs)
+    steps_of = partial(steps_in_parts, ledger, names={key, meanings.axes.get(key, key)})
     sample = runs[:: max(1, len(runs) // SAMPLED_RUNS)]
-    if n_steps == 1 and not AlignedRuns(steps_of, sample, [column]).has_steps(column):
+    if all(run.horizon == 1 for run in runs) and not AlignedRuns(
+        steps_of, sample, [column]
+    ).has_steps(column):
         return None
-    aligned = AlignedRuns(steps_of, runs, [column])
-    if n_steps == 1:  # a function's lists may have any length
-        n_steps = aligned.n_steps
-    if n_steps < 2:
+    aligned = AlignedRuns(steps_of, runs, [column], axes_of(meanings).get(column))
+    axis = _axis(aligned, column, time)
+    if len(axis.places) < 2 or aligned.does_clock_fall:
         return None
-    grid = Spans.of(n_steps, min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs))))
+    grid = Spans.of(len(axis.places), min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs))))
     lacking = np.full(len(grid.firsts), np.nan)
     points: dict[str, dict[Seed, Values]] = {label: {} for label in aligned.labels}
-    for batch in aligned.batches(aligned.labels, n_steps):
-        curves = grid.means(aligned.values(batch, column, np.arange(float(n_steps))))
-        points[batch.label].update(zip((run.pairing for run in batch.records), curves, strict=True))
+    for label, batches in groupby(
+        aligned.batches(aligned.labels, len(axis.places)), lambda b: b.label
+    ):
+        points[label] = _span_means(
+            aligned, label, batches, column, axis.places.astype(np.float64), grid
+        )
     draws = DrawMeans(runs)
     means: dict[str, dict[Seed, Values]] = {label: {} for label in points}
     for run in runs:
         curve = points[run.label].setdefault(run.pairing, lacking)
         means[run.label].update(zip(*draws.add(name, [run], curve[np.newaxis]), strict=True))
-    return bands_of(name, grid, points, means, baseline, alpha, time)
+    return bands_of(name, grid, points, means, baseline, alpha, axis)
+
+
+def _axis(aligned: AlignedRuns, column: str, time: TimeConfig) -> TimeAxis:
+    """Return the times of a series' clock, or else its steps up to the last that a run may take."""
+    if aligned.clock is not None:
+        return TimeAxis(aligned.clock, aligned.times.grid, aligned.clock, aligned.times.grid)
+    horizon = max(run.steps if run.horizon == OPEN else run.horizon for run in aligned.records)
+    first = 0 if 0 in aligned.steps(column, aligned.labels) else aligned.first_step
+    steps = np.arange(first, max(horizon + aligned.first_step, aligned.n_steps))
+    return TimeAxis(STEP, steps, time.unit, np.asarray(time.at(steps, aligned.first_step)))
+
+
+def _span_means(
+    aligned: AlignedRuns,
+    label: str,
+    batches: Iterable[Batch],
+    column: str,
+    places: Values,
+    grid: Spans,
+) -> dict[Seed, Values]:
+    """Return the mean of each run of a point over each span. All runs must cover the same places."""
+    means: dict[Seed, Values] = {}
+    sums = RunningSums(len(places))
+    is_own = aligned.times.of_curve([label], places) if aligned.times.are_samples else True
+    for batch in batches:
+        values = np.where(is_own, aligned.values(batch, column, places), np.nan)
+        sums.add(values)
+        means.update(zip((run.pairing for run in batch.records), grid.means(values), strict=True))
+    is_partial = grid.means(sums.curve().is_partial.astype(np.float64)) > 0
+    return {seed: np.where(is_partial, np.nan, row) for seed, row in means.items()}

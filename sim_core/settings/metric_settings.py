@@ -60,6 +60,8 @@ DeclaredMetrics = dict[str, Annotated[MetricConfig, BeforeValidator(_from_direct
 def named_metrics(config: Mapping[str, Any]) -> dict[str, list[str]]:
     """Return the metrics that an experiment's settings name, by key.
 
+    Figures and thresholds name none, since they must not change what the rest of an answer is about.
+
     >>> named_metrics({"optimise": {"constraints": ["first(x>=2) <= 9"]}})["optimise.constraints"]
     ['first(x>=2)']
     """
@@ -77,31 +79,15 @@ def named_metrics(config: Mapping[str, Any]) -> dict[str, list[str]]:
         "optimise.metric": [search.get("metric")],
         "optimise.constraints": [found[1] for found in constraints if found],
     }
-    named |= _of_thresholds(config.get("thresholds"))
     return {key: list(directed(filter(None, names))) for key, names in named.items()}
-
-
-def _of_thresholds(thresholds: Any) -> dict[str, list[str]]:
-    """Return each `y` that is a plain name. A formula may have settings too, and a series is no metric."""
-    described = thresholds.items() if isinstance(thresholds, Mapping) else ()  # or a plug-in's own
-    return {
-        f"thresholds.{name}.y": [each["y"]]
-        for name, each in described
-        if isinstance(each, Mapping) and each.get("x", STEP) != STEP and "half_width" in each
-        if each["y"].isidentifier()
-    }
 
 
 def steering_outcomes(config: ExperimentConfig) -> dict[str, str]:
     """Return the formulas, by key, of the outcomes that a search or a stopping rule depends on."""
     named = named_metrics(config.model_dump(mode="json"))
-    searched = {f"thresholds.{name}.y" for name in config.searched_thresholds}
-    steering = (
-        names
-        for key, names in named.items()
-        if key in searched or not key.startswith(("comparison.", "thresholds."))
-    )
+    steering = (names for key, names in named.items() if not key.startswith("comparison."))
     used = {_without_threshold(name) for names in steering for name in names}
+    used |= {each.y for each in config.searched_thresholds.values() if each.x != STEP}
     formulas = {}
     for name, definition in reversed(config.named_outcomes.items()):  # each uses only earlier ones
         is_priced = COST in used and name in named["comparison.cost"]

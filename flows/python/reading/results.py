@@ -582,6 +582,9 @@ class Results(RunData, ResultCharts):
         `high` form a 95 % confidence band for that difference, and the band is valid for all steps
         simultaneously. Points with a failed run are left out.
 
+        A step has a row only if all runs of the point have a value there, which `after_end` may
+        provide. A series with a clock has a column for that clock in place of `step`.
+
         If there are more than 1,000 steps, each run is first averaged over spans of steps, and
         `step` is the middle of a span. If there are more than 5,000 runs, the threshold is lower
         than 1,000 steps.
@@ -618,13 +621,14 @@ class Results(RunData, ResultCharts):
             )
         if series_bands is None:
             raise UserError(f"{series} has only one step. For its spread, use percentiles()")
+        axis = series_bands.axis
+        places = axis.places[series_bands.grid.middles]
         parts = []
         for label, values in series_bands.percentiles.items():
             columns = {f"p{level:g}": row for level, row in zip(LEVELS, values, strict=True)}
             band = series_bands.differences.get(label)
             if band:
                 columns |= {"difference": band.mean, "low": band.low, "high": band.high}
-            parts.append(
-                pd.DataFrame({"label": label, "step": series_bands.steps.astype(int), **columns})
-            )
+            part = pd.DataFrame({"label": label, axis.name: places, **columns})
+            parts.append(part.dropna(how="all", subset=list(columns)))
         return pd.concat(parts, ignore_index=True)

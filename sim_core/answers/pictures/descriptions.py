@@ -2,7 +2,7 @@
 
     outcomes      the outcomes over the strongest factor, or at each named point
     over_FACTOR   the same over another factor, if the first figure cannot show its effect
-    over_time     the series that the outcomes come from
+    over_time     the series that the outcomes come from, as single runs if they have no mean curve
     by_position   the same for returned lists without a clock, whose items need not be steps
 
 They have only the fields that a study can write, and `figures/tables` computes them like any other.
@@ -22,7 +22,7 @@ import numpy as np
 from quorumlab.sim_core.answers.pictures.forms import Described
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN
-from quorumlab.sim_core.figures.tables.over_steps import is_named_like_a_time, series_names
+from quorumlab.sim_core.figures.tables.over_steps import series_names
 from quorumlab.sim_core.figures.tables.roles import OUTCOME, POINT
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
@@ -33,6 +33,7 @@ from quorumlab.sim_core.inference.sweeps.lines import group_codes
 from quorumlab.sim_core.results.records.interventions import change_steps
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.series.curves import series_behind
+from quorumlab.sim_core.results.series.steps import axes_of
 from quorumlab.sim_core.settings.experiment import validated
 from quorumlab.sim_core.settings.figures import STEP, Figure
 
@@ -190,24 +191,22 @@ def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Itera
         for name in outcomes or without_last_value
     )
     names = [name for name in dict.fromkeys(behind) if name is not None]
-    x = STEP
-    figure_name = OVER_TIME
-    titles = _titles_of_interventions(source)
-    if names and all(run.horizon == 1 for run in source.finished):  # a log may have its own clock
-        clocks = [name for name in series if is_named_like_a_time(name, source.time.unit)]
-        names = [name for name in names if name not in clocks]
-        table = next(iter(names), "").rpartition(".")[0]
-        names = [name for name in names if name.rpartition(".")[0] == table]
-        x = next((name for name in clocks if name.rpartition(".")[0] == table), STEP)
-        if x not in clocks and source.time.unit == STEP:  # its items may be places or agents
-            figure_name = BY_POSITION
-            titles |= {STEP: POSITION}
-    names = names[:MAX_SERIES]
+    axes = axes_of(meanings)
+    names = [name for name in names if name not in axes.values()]
     if not names:
         return
-    start = {"x": x, "titles": titles}
+    x = axes.get(names[0], STEP)
+    names = [name for name in names if axes.get(name, STEP) == x][:MAX_SERIES]
+    figure_name = OVER_TIME
+    titles = _titles_of_interventions(source)
+    are_lists = all(run.horizon == 1 for run in source.finished)
+    if are_lists and x == STEP and source.time.unit == STEP:  # its items may be places or agents
+        figure_name = BY_POSITION
+        titles |= {STEP: POSITION}
     candidates = (
-        _with_y(start | fields, names) for fields in _curves(source, layout, outcomes, len(names))
+        _with_y({"x": x, "titles": titles} | fields | kind, names)
+        for fields in _curves(source, layout, outcomes, len(names))
+        for kind in ({}, {"kind": "runs"})
     )
     yield from _first_possible(figure_name, candidates, source, "courses")
 

@@ -41,22 +41,19 @@ def difference_curves(all_bands: Sequence[Bands], source: Source) -> OwnPicture:
         figure, all_axes = panels(len(shown))
         lines: dict[str, Artist] = {}
         for axes, bands in zip(all_axes, shown, strict=True):
-            times = bands.time.at(bands.steps)
+            times = bands.times
             axes.axhline(0, color="black", linewidth=0.6)
             for label, band in bands.differences.items():
                 colour = points.colour(label)
                 axes.fill_between(times, band.low, band.high, color=colour, alpha=0.2, linewidth=0)
                 (lines[label],) = axes.plot(times, band.mean, **points.line(label))
-            axes.set_xlabel(words(source.words.time(bands.time.unit)))
+            axes.set_xlabel(words(source.words.time(bands.axis.unit)))
             axes.set_ylabel(words(f"{source.words.result(bands.metric)}: difference"))
         add_legend(figure, [(line, points.title(label)) for label, line in lines.items()])
         return figure
 
     table = pd.concat(
-        pd.DataFrame(
-            {"series": bands.metric, "label": label, "time": bands.time.at(bands.steps)}
-            | band._asdict()
-        )
+        pd.DataFrame({"series": bands.metric, "label": label, "time": bands.times} | band._asdict())
         for bands in shown
         for label, band in bands.differences.items()
     )

@@ -4,7 +4,7 @@ These rows are added to the table that the figure would have without that kind. 
 kept from that table, unless the figure names an `estimator` or an `errorbar`. In that case, the
 estimate is drawn over the runs.
 
-A run's line has only that run's steps or events. No value is carried forward, since no mean is
+A run's line has only that run's steps or events. `after_end` does not extend it, since no mean is
 computed.
 """
 
@@ -100,7 +100,9 @@ def with_lines(
     if not parts:
         return table
     rows = pd.concat(parts, ignore_index=True)
-    rows["place"] = rows["step"] if table.clock else subject.source.time.at(rows["step"])
+    rows["place"] = (
+        rows["step"] if table.clock else subject.source.time.at(rows["step"], aligned.first_step)
+    )
     rows["step"] = rows["step"].astype(table.rows["step"].dtype)
     labels = np.array(subject.labels)[rows["cell"]]
     n_drawn = len({*zip(labels, rows["replicate"], strict=True)})

@@ -5,15 +5,16 @@ Every row is the value at a real step. A curve with too many steps keeps the ext
 
 A *clock* is a series that holds the time of each event, such as the column `time` of a SimPy log. `x` may
 also be an outcome, and the last value of every series is one. So `x` is treated as a clock only if
-it is named like a time, never falls, and everything in `y` is a series.
+it is named like a time or is the index of a returned series, never falls, and everything in `y` is a
+series.
 """
 
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 import pandas as pd
@@ -41,14 +42,14 @@ from quorumlab.sim_core.figures.tables.table import (
 from quorumlab.sim_core.figures.tables.values import formula_of, is_fixed_setting
 from quorumlab.sim_core.figures.tables.wording import values_axis, with_asked_ends
 from quorumlab.sim_core.inference.stored_bands import MAX_VALUES
+from quorumlab.sim_core.model_process.reading.clocks import is_clock_name
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Samples
 from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
-from quorumlab.sim_core.results.outcomes.proposals import LIKE_A_TIME
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, with_values
 from quorumlab.sim_core.results.series.clock_times import ClockTimes
-from quorumlab.sim_core.results.series.curves import CARRIED, is_share_of_runs
+from quorumlab.sim_core.results.series.curves import is_share_of_runs
 from quorumlab.sim_core.results.series.spans import extreme_steps
 from quorumlab.sim_core.results.series.steps import without_settings
 from quorumlab.sim_core.settings.figures import STEP
@@ -60,7 +61,11 @@ MAX_STEPS = 5_000
 MAX_ROWS = 100_000
 MAX_BANDS = 12
 """More curves get no bands, which would hide each other."""
-UNIT_OF_TIME = re.compile(r"(?i)(.*\.)?(second|minute|hour|day|week|month|year|tick)s?")
+EXTENDED = {
+    "last": "runs that stopped early keep their final value",
+    "zero": "runs that stopped early count as 0",
+}
+CUT = "a curve has values only where all its runs have one"
 
 
 def series_names(source: Source, labels: Collection[str]) -> list[str]:
@@ -74,8 +79,7 @@ def series_names(source: Source, labels: Collection[str]) -> list[str]:
 
 def is_named_like_a_time(name: str, unit: str) -> bool:
     """Return whether a series has the name of a clock. `unit`, from `output.time`, is another name."""
-    is_named = unit in (name, name.rpartition(".")[2])
-    return is_named or any(pattern.fullmatch(name) for pattern in (LIKE_A_TIME, UNIT_OF_TIME))
+    return is_clock_name(name) or unit in (name, name.rpartition(".")[2])
 
 
 def entries_over_time(
@@ -148,6 +152,7 @@ class TimeCourses:
         self._clock = clock
         self._is_stacked = kind == "shares"
         self._has_runs = kind == "runs"
+        self._has_means = bool(not self._has_runs or subject.controls or subject.estimate.is_asked)
         is_plain = kind in (None, "line") and not (subject.controls or subject.estimate.is_asked)
         self._has_bands = source.has_bands and is_plain
         self._formulas = {entry.name: formula_of(entry.name, series) for entry in subject.entries}
@@ -179,11 +184,13 @@ class TimeCourses:
         """Return a table for each subject, or None if its entries have values at fewer than two steps.
 
         Raises:
-            UserError: A series does not belong to the clock, the runs have too few times in
-                common, or shares are negative.
+            UserError: A series does not belong to the clock, the study must set `after_end`, the
+                runs have too few times in common, or shares are negative.
         """
         expect_of_clock(self._runs)
         self._expect_known_values()
+        if self._has_means:
+            self._runs.check_ends(name for names in self._operands.values() for name in names)
         subject = self._subject
         courses = {}
         for table_subject in subjects:
@@ -208,9 +215,7 @@ class TimeCourses:
         """Refuse to combine points whose uneven times may be a solver's, between which nothing is known."""
         subject = self._subject
         times = self._runs.times
-        if self._clock is None or times.are_samples:
-            return
-        if self._has_runs and not (subject.controls or subject.estimate.is_asked):
+        if self._clock is None or times.are_samples or not self._has_means:
             return
         are_shared = all(map(times.are_shared, _points_of_marks(subject)))
         if not are_shared and uses_no_randomness(self._records):
@@ -253,18 +258,20 @@ class TimeCourses:
             numbers = as_shares(subject, numbers, is_whole=False)
         times = self._runs.times if self._clock else None
         rows, is_thinned = _rows(subject, courses, numbers, times, is_stacked=is_stacked)
+        is_cut = any(course.is_cut for course in courses)
         if rows[STEP][rows["value"].notna()].nunique() < 2:
-            is_cut = times is not None and (self._runs.is_cut or times.are_samples)
-            if not is_cut or (subject.failed and not self._has_runs):
+            has_values = is_cut or (times is not None and times.are_samples)
+            if not has_values or (subject.failed and not self._has_runs):
                 return None
             if not self._has_runs:
                 raise UserError(
-                    f"x: fewer than two values of {self._clock} have a result of all runs of a curve "
-                    "and of its control. A run counts only from its first row to its last one. Let "
-                    "the model log its state at the start and at a common end, or draw single runs "
-                    "with kind: runs, and without relative_to or an estimator"
+                    f"x: fewer than two values of {self._clock or STEP} have a result of all runs of "
+                    "a curve and of its control. Let every run report a value from its start, set "
+                    "after_end if runs end early, or draw single runs with kind: runs, and without "
+                    "relative_to or an estimator"
                 )
-        rows["place"] = rows[STEP] if self._clock else source.time.at(rows[STEP])
+        time_at = partial(source.time.at, first_step=self._runs.first_step)
+        rows["place"] = rows[STEP] if self._clock else time_at(rows[STEP])
         if self._clock is None:
             rows[STEP] = rows[STEP].astype(int)
         n_curves = len(subject.arrangement.first_cells) * len(subject.measured)
@@ -300,7 +307,9 @@ class TimeCourses:
             on_marks = f"mean over {averaged}" if subject.is_pooled.any() else ""
             on_runs = "computed from the settings"
         extra_notes = dict.fromkeys(note for course in courses for note in course.notes)
-        conditions = {CARRIED: not self._runs.is_carried.isdisjoint(used), THINNED: is_thinned}
+        rules = {self._runs.extended.get(name) for name in used}
+        conditions = {note: rule in rules for rule, note in EXTENDED.items()}
+        conditions |= {CUT: is_cut, THINNED: is_thinned}
         extra_notes |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
         extra_notes |= dict.fromkeys(note for note, holds in conditions.items() if holds)
         extra_notes |= dict.fromkeys(subject.on_lacking_ends(rows) if has_room else ())
@@ -329,7 +338,7 @@ class TimeCourses:
             shows_intervals=has_intervals,
             clock=self._clock,
             has_stairs=times is not None and not times.are_samples,
-            named_steps=tuple((source.time.at(step), named[step]) for step in shown),
+            named_steps=tuple((time_at(step), named[step]) for step in shown),
         )
         return with_lines(table, subject, self._runs, courses) if self._has_runs else table
 
@@ -337,12 +346,6 @@ class TimeCourses:
         runs = self._runs
         if not runs.times.are_samples:
             yield "each value lasts until the next event, or until the curve ends"
-        if runs.has_stopped_runs:
-            yield CARRIED
-        if runs.is_cut:
-            yield "a curve covers only the times that all its runs have reached"
-        if runs.n_with_events < len(self._records):
-            yield f"runs without an event are left out: {len(self._records) - runs.n_with_events:,}"
         if not runs.times.is_complete:
             yield f"sampled at {n_times:,} even times, so a shorter state can be missed"
 

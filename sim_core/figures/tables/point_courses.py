@@ -1,8 +1,9 @@
 """The numbers of an entry at each step, one cell at a time.
 
-A formula such as `ill / size` is computed for each run, before any mean is taken. Over steps, final values
-are carried forward first. Over a clock, the formula is computed on the run's own rows, and only its result
-is aligned, since `x - exp(-t)` must not join an old `x` with the `t` of another run. A formula of the settings and `step` alone is computed once for each
+A formula such as `ill / size` is computed for each run, before any mean is taken. `after_end` extends
+the series first. Over a clock, the formula is computed on the run's own rows, and only its result is
+aligned, since `x - exp(-t)` must not join an old `x` with the `t` of another run. A point has no number
+where one of its runs has no value. A formula of the settings and `step` alone is computed once for each
 point. `relative_to` divides the finished means, as it does over a factor.
 
 The steps of all runs may not fit into memory, so only sums are kept of a point's runs. There are
@@ -14,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import groupby
 
 import numpy as np
@@ -58,6 +59,8 @@ class Course:
     sums: MarkSums
     is_never_negative: bool = True
     are_events: bool = True
+    is_cut: bool = False
+    """Whether a point has no number at a place where some of its runs have a value."""
     sizes: set[float] = field(default_factory=set)
     """The numbers of runs that a point has at a step."""
     notes: dict[str, None] = field(default_factory=dict)
@@ -85,21 +88,18 @@ class _PointRuns:
                 self._infinite += is_beyond.sum(axis=0), values.sum(axis=0, where=is_beyond)
         if self._keeps:
             self.runs.update(zip(seeds, values, strict=True))
-        lacking = np.full(values.shape[1], np.nan)
         for label, control in self._controls.items():
-            control_values = np.array([control.runs.get(seed, lacking) for seed in seeds])
-            differences = drawable(values) - drawable(control_values)
-            is_pair = ~np.isnan(differences)
-            for sums, samples in zip(
-                self._pairs[label], (values, control_values, differences), strict=True
-            ):
-                sums.add(np.where(is_pair, samples, np.nan))
+            rows = [row for row, seed in enumerate(seeds) if seed in control.runs]
+            own = drawable(values[rows])
+            others = drawable(np.reshape([control.runs[seeds[row]] for row in rows], own.shape))
+            for sums, samples in zip(self._pairs[label], (own, others, own - others), strict=True):
+                sums.add(samples)
 
     @cached_property
     def curve(self) -> Curve:
         """The means, once all runs have been added. An infinite run makes its mean infinite."""
         curve = self._sums.curve()
-        n_infinite, total = self._infinite
+        n_infinite, total = np.where(self._sums.is_lacking, 0.0, self._infinite)
         if not n_infinite.any():
             return curve
         n = curve.n + n_infinite
@@ -112,16 +112,20 @@ class _PointRuns:
 
     def pairs(self, control: str) -> Pairs:
         curves = [sums.curve() for sums in self._pairs[control]]
-        return Pairs(curves[0].n, *(curve.sd for curve in curves))
+        return Pairs(curves[-1].n, *(curve.sd for curve in curves))
+
+    def _kept(self) -> Values:
+        """Return the kept runs as `[n_runs, n_places]`, without the places that one of them lacks."""
+        runs = list(self.runs.values()) or [np.full(len(self.curve.n), np.nan)]
+        return np.where(self._sums.is_lacking, np.nan, runs)
 
     def estimated(self, estimate: Estimate) -> dict[str, Values]:
         """Return `value`, `low` and `high`. The runs must have been kept."""
-        return estimate.of(np.reshape(list(self.runs.values()), (-1, len(self.curve.n))))
+        return estimate.of(self._kept())
 
     def percentiles(self) -> Values:
         """Return the `LEVELS` of the runs as `[5, n_places]`."""
-        runs = list(self.runs.values()) or [np.full(len(self.curve.n), np.nan)]
-        return percentiles_of(np.array(runs), LEVELS)
+        return percentiles_of(self._kept(), LEVELS)
 
 
 def add_theory(subject: Subject, course: Course, clock: str | None) -> None:
@@ -168,6 +172,7 @@ def add_runs(
     for label, of_courses in of_controls.items():
         for course, point in zip(courses, of_courses, strict=True):
             course.of_controls[label] = point.estimated(estimate)["value"]
+            course.is_cut |= bool(point.curve.is_partial.any())
     has_pairs = bool(controls) and not estimate.needs_runs
     partners = {
         label: {controls[cell]: of_controls[controls[cell]] for cell in point_cells if has_pairs}
@@ -178,6 +183,7 @@ def add_runs(
             curve = point.curve
             course.sizes.update(np.unique(curve.n).tolist())
             course.are_events &= curve.are_events
+            course.is_cut |= bool(curve.is_partial.any())
             course.is_never_negative &= curve.is_never_negative
             of_point = {"value": curve.mean, "sd": curve.sd}
             if has_bands:
@@ -298,13 +304,5 @@ class _Reader:
         yield from ((label, empty(label)) for label in unread)
 
     def _values(self, course: Course, batch: Batch) -> Values:
-        runs = self._runs
-        if runs.clock is None:
-            series = {name: runs.values(batch, name, course.grid) for name in course.series}
-            return formula_values(course, batch, course.grid, series, None)
-        own_rows = []
-        for row in range(len(batch.records)):
-            run = batch.rows(slice(row, row + 1))
-            times, series = runs.alone(run, course.series)
-            own_rows.append((times, formula_values(course, run, times, series, runs.clock)[0]))
-        return runs.held(batch.label, own_rows, course.grid)
+        compute = partial(formula_values, course, clock=self._runs.clock)
+        return self._runs.computed(batch, course.series, course.grid, compute)

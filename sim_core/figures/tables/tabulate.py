@@ -33,6 +33,7 @@ from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
 from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.series.curves import series_behind
+from quorumlab.sim_core.results.series.steps import axes_of
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import factor_names, selected
 from quorumlab.sim_core.settings.figures import STEP, Figure
@@ -309,7 +310,10 @@ def _may_be_clock(figure: Figure, source: Source) -> bool:
     return (
         figure.kind in (None, "line", "shares", "runs")
         and not is_factor(figure.x, source.settings)
-        and is_named_like_a_time(figure.x, source.time.unit)
+        and (
+            is_named_like_a_time(figure.x, source.time.unit)
+            or figure.x in axes_of(source.meanings).values()
+        )
     )
 
 

@@ -8,11 +8,11 @@ from itertools import groupby
 from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.series.spans import Spans
-from quorumlab.sim_core.settings.experiment import TimeConfig
 
 LEVELS = (2.5, 25, 50, 75, 97.5)
 FEWEST_PAIRS = 3
@@ -31,6 +31,17 @@ class DifferenceBand(NamedTuple):
     high: Values
 
 
+class TimeAxis(NamedTuple):
+    """The places at which a series is read."""
+
+    name: str
+    """`step`, or the series' clock."""
+    places: NDArray[np.intp] | Values
+    unit: str
+    times: Values
+    """The places in that unit, for charts and sentences."""
+
+
 @dataclass(frozen=True)
 class Bands:
     """The percentiles and differences of one series at several points."""
@@ -43,20 +54,21 @@ class Bands:
     baseline: str
     differences: dict[str, DifferenceBand]
     """The difference from the baseline, for each point that shares its seeds with the baseline."""
-    time: TimeConfig
+    axis: TimeAxis
+    """The places that `grid` divides into spans."""
 
     @property
-    def steps(self) -> Values:
-        """The step at which each value is plotted."""
-        return self.grid.middles.astype(np.float64)
+    def times(self) -> Values:
+        """The time at which each value is plotted."""
+        return self.axis.times[self.grid.middles]
 
     @property
     def unit(self) -> str:
         """The period that each value covers: the unit of time, or `span`."""
-        return self.time.unit if self.grid.width == 1 else "span"
+        return self.axis.unit if self.grid.width == 1 else "span"
 
     def spans(self, label: str) -> Iterator[tuple[str, int, int]]:
-        """Yield `lower` or `higher`, and the first and last step, wherever a band excludes 0."""
+        """Yield `lower` or `higher`, and the first and last index of `axis`, wherever a band excludes 0."""
         band = self.differences[label]
         sides = np.where(band.low > 0, "higher", np.where(band.high < 0, "lower", ""))
         firsts = self.grid.firsts.tolist()
@@ -74,12 +86,12 @@ def bands_of(
     independent: Mapping[str, Curves],
     baseline: str,
     alpha: float,
-    time: TimeConfig,
+    axis: TimeAxis,
 ) -> Bands:
     """Return the bands of a series.
 
-    Percentiles ignore missing values, and count infinite ones. A difference is NaN at steps where
-    any pair lacks a finite value.
+    Percentiles are NaN where any run lacks a value, and count infinite ones. A difference is NaN at
+    steps where any pair lacks a finite value.
 
     Args:
         metric: The name of the series.
@@ -88,19 +100,22 @@ def bands_of(
         independent: One curve for each seed or draw, by point.
         baseline: The label of the point that the other points are compared with.
         alpha: The significance level of the difference bands.
-        time: The experiment's time settings.
+        axis: The places that the spans divide.
     """
     percentiles = {}
     differences = {}
     baseline_curves = independent.get(baseline, {})
     for label, runs in points.items():
-        percentiles[label] = percentiles_of(np.array(list(runs.values())), LEVELS)
+        values = np.array(list(runs.values()))
+        percentiles[label] = percentiles_of(
+            np.where(np.isnan(values).any(axis=0), np.nan, values), LEVELS
+        )
         curves = independent[label] if label != baseline else {}
         with np.errstate(over="ignore", invalid="ignore"):
             pairs = [curves[key] - baseline_curves[key] for key in curves if key in baseline_curves]
         if len(pairs) >= FEWEST_PAIRS and (band := _difference(pairs, alpha)):
             differences[label] = band
-    return Bands(metric, grid, percentiles, baseline, differences, time)
+    return Bands(metric, grid, percentiles, baseline, differences, axis)
 
 
 def _difference(pairs: Sequence[Values], alpha: float) -> DifferenceBand | None:

@@ -24,6 +24,8 @@ class Line(NamedTuple):
     """The user's points on its curve, or on both curves."""
     search: Search
     has_failed_runs: bool = False
+    is_cut: bool = False
+    """Whether `x` is the time, and times are left out because only some runs have a value there."""
 
     @property
     def crossings(self) -> tuple[Crossing, ...]:

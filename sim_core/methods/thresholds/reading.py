@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -37,6 +37,7 @@ from quorumlab.sim_core.methods.thresholds.results import (
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.records.record import settings_by_label
+from quorumlab.sim_core.results.series.aligned_runs import NEEDS_AFTER_END
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.figures import STEP
@@ -80,7 +81,7 @@ def with_thresholds(found: Findings, so_far: History, config: ExperimentConfig) 
 def searches(config: ExperimentConfig, so_far: History) -> list[Reading]:
     """Return the state of each threshold that has a `half_width`."""
     names = config.searched_thresholds if _has_results(so_far) else ()
-    return [Reading(name, config, so_far) for name in names]
+    return _readings(names, config, so_far)
 
 
 def expect_readable(config: ExperimentConfig, so_far: History) -> None:
@@ -89,8 +90,19 @@ def expect_readable(config: ExperimentConfig, so_far: History) -> None:
     Raises:
         ConfigurationError: a factor or a result does not exist.
     """
-    for name in config.named_thresholds if _has_results(so_far) else ():
-        Reading(name, config, so_far)
+    _readings(config.named_thresholds if _has_results(so_far) else (), config, so_far)
+
+
+def _readings(names: Iterable[str], config: ExperimentConfig, so_far: History) -> list[Reading]:
+    """Read thresholds, except those that need `after_end`. `with_thresholds` asks for that in the end."""
+    readings = []
+    for name in names:
+        try:
+            readings.append(Reading(name, config, so_far))
+        except ConfigurationError as error:
+            if error.code != NEEDS_AFTER_END:
+                raise
+    return readings
 
 
 def _has_results(so_far: History) -> bool:
@@ -180,7 +192,7 @@ class Reading:
                 is_exact=self._is_exact,
             )
             search = searched(first, read.if_ended, goal)
-        return Line(line.values, labels, search, read.has_met_failure)
+        return Line(line.values, labels, search, read.has_met_failure, read.is_cut)
 
 
 def _of_points(counts: Counts, *, is_time: bool) -> Counts:
@@ -206,6 +218,7 @@ class _LineReader:
         self._is_time = is_time
         self._is_exact = is_exact
         self.has_met_failure = False
+        self.is_cut = False
 
     def n_ended(self, x: float) -> int:
         """Return how many replicates have ended at a value, on all curves."""
@@ -228,6 +241,9 @@ class _LineReader:
             places, values = [x], [point.values for point in points]
             if self._is_time:
                 places, values = _at_shared_times(points)
+                self.is_cut |= any(
+                    point.is_cut or point.times[-1:] != places[-1:] for point in points
+                )
             level = values[1][:n] if self._level is None else self._level
             columns = distances(values[0][:n], level).T
             for place, column in zip(places, columns, strict=True):

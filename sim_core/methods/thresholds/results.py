@@ -56,6 +56,8 @@ class PointRuns(NamedTuple):
     has_failed: Sequence[bool]
     times: Sequence[float] = ()
     """The time of each column, if `x` is the time."""
+    is_cut: bool = False
+    """Whether times are left out, because only some of the runs have a value there."""
 
 
 def single_values(records: Sequence[RunRecord], y: str, ledger: Ledger) -> dict[str, PointRuns]:
@@ -89,20 +91,16 @@ def doubts_on_categories(records: Sequence[RunRecord], y: str) -> list[Doubt]:
 def values_over_steps(
     records: Sequence[RunRecord], y: str, ledger: Ledger, time: TimeConfig
 ) -> dict[str, PointRuns]:
-    """Return the runs of each point, by label. A run that stopped early keeps its final value.
+    """Return the runs of each point, by label, with the values of a figure.
 
     Raises:
-        UserError: `y` has no values at several steps.
+        UserError: `y` has no values at several steps, or the study must set `after_end`.
     """
     formula, used, aligned = _series_of(records, y, ledger, None)
-    steps = aligned.grid(used)
-
-    def values(batch: Batch) -> Values:
-        series = {name: aligned.values(batch, name, steps) for name in used}
-        return _evaluated(formula, batch, series | {STEP: steps}, len(steps))
-
-    times = dict.fromkeys(aligned.labels, np.asarray(time.at(steps), dtype=float))
-    return _over_time(records, y, aligned, times, values)
+    steps = dict.fromkeys(aligned.labels, aligned.grid(used))
+    return _over_time(
+        records, formula, used, aligned, steps, partial(time.at, first_step=aligned.first_step)
+    )
 
 
 def values_over_clock(
@@ -111,20 +109,11 @@ def values_over_clock(
     """Return the runs of each point at some times of the clock `x`, with the values of a figure.
 
     Raises:
-        UserError: `x` is no clock, or `y` has no values at its times.
+        UserError: `x` is no clock, `y` has no values at its times, or the study must set `after_end`.
     """
     formula, used, aligned = _series_of(records, asked.y, ledger, asked.x)
     times = _times_of_points(aligned, used, asked.half_width, is_exact=is_exact)
-
-    def alone(run: Batch) -> tuple[Values, Values]:
-        own, series = aligned.alone(run, used)
-        return own, _evaluated(formula, run, series | {asked.x: own}, len(own))[0]
-
-    def values(batch: Batch) -> Values:
-        runs = [alone(batch.rows(slice(row, row + 1))) for row in range(len(batch.records))]
-        return aligned.held(batch.label, runs, times[batch.label])
-
-    return _over_time(records, asked.y, aligned, times, values)
+    return _over_time(records, formula, used, aligned, times)
 
 
 def names_of_series(records: Sequence[RunRecord], ledger: Ledger) -> list[str]:
@@ -152,6 +141,7 @@ def _series_of(
         if aligned.does_clock_fall or not aligned.has_steps(clock):
             raise UserError(f"x: {clock} is no clock, since it is one number or falls within a run")
         expect_of_clock(aligned)
+    aligned.check_ends(used)
     return formula, used, aligned
 
 
@@ -189,38 +179,42 @@ def _round_times(first: float, last: float, half_width: float | None) -> Values:
     return np.array([float(n * spacing) for n in range(start, stop + 1)])
 
 
-def _evaluated(
-    formula: Formula, batch: Batch, series: Mapping[str, Values], n_times: int
-) -> Values:
-    settings = {
-        name: np.array([[setting_of(run, name)] for run in batch.records], float)
-        for name in set(formula.operands) - series.keys()
-    }
-    return evaluated(formula, {**series, **settings}, (len(batch.records), n_times))
-
-
 def _over_time(
     records: Sequence[RunRecord],
-    y: str,
+    formula: Formula,
+    used: Sequence[str],
     aligned: AlignedRuns,
-    times: Mapping[str, Values],
-    values_of: Callable[[Batch], Values],
+    grids: Mapping[str, Values],
+    time_at: Callable[[Values], Values] = np.asarray,
 ) -> dict[str, PointRuns]:
-    """Return the runs of each point, at those of its times at which it has a value."""
+    """Return the runs of each point, at those places of its grid at which all of them have a value."""
+
+    def compute(batch: Batch, places: Values, series: Mapping[str, Values]) -> Values:
+        operands = {**series, aligned.clock or STEP: places}
+        settings = {
+            name: np.array([[setting_of(run, name)] for run in batch.records], float)
+            for name in set(formula.operands) - operands.keys()
+        }
+        return evaluated(formula, operands | settings, (len(batch.records), len(places)))
+
     draws = DrawMeans(records)
     rows: dict[str, dict[int, Values]] = {}
-    for batch in aligned.batches(aligned.labels, max(map(len, times.values()))):
-        for run, row in zip(batch.records, values_of(batch), strict=True):
-            for mean in draws.add(y, [run], row[np.newaxis])[1]:
+    for batch in aligned.batches(aligned.labels, max(map(len, grids.values()))):
+        values = aligned.computed(batch, used, grids[batch.label], compute)
+        for run, row in zip(batch.records, values, strict=True):
+            for mean in draws.add("y", [run], row[np.newaxis])[1]:
                 number = run.replicate if run.draw is None else run.draw
                 rows.setdefault(batch.label, {})[number] = mean
     points = {}
     for label, runs in _ended(records).items():
-        own = times.get(label, np.empty(0))
-        values, has_failed, _ = _point_runs(runs, rows.get(label, {}), len(own))
-        is_known = ~np.isnan(values).all(axis=0)
-        rounded = [float(f"{time:.12g}") for time in own[is_known]]
-        points[label] = PointRuns(values[:, is_known], has_failed, rounded)
+        grid = grids.get(label, np.empty(0))
+        values, has_failed, *_ = _point_runs(runs, rows.get(label, {}), len(grid))
+        has_value = ~np.isnan(values[np.logical_not(has_failed)])
+        has_any = has_value.any(axis=0)
+        is_known = has_any & has_value.all(axis=0)
+        times = [float(f"{time:.12g}") for time in time_at(grid[is_known])]
+        is_cut = bool((has_any & ~is_known).any())
+        points[label] = PointRuns(values[:, is_known], has_failed, times, is_cut)
     return points
 
 

@@ -6,50 +6,72 @@ the steps at which any run has a value, or the times of a clock. Later passes yi
 time, with a value at each position of that grid. Small experiments are kept in memory, and are read
 only once.
 
-- **Steps.** A run that stopped early keeps its final value. A mean over only the runs that are still
-  going would mislead: if the small outbreaks end first, the mean of `recovered` would jump up with each
-  end. Each series has its own grid, so a census of 60 days is not stretched by a log of 3,000
+- **Steps.** Each series has its own grid, so a census of 60 days is not stretched by a log of 3,000
   patients. A model may collect every fifth step, and once more when it stops. Such an extra step is
   left out, since only the stopped runs have it.
-  Final values are carried forward before any formula is computed, so that `burnt / step` keeps
-  falling after a fire has ended.
 - **A clock.** A formula is computed on a run's own rows (`alone`), and each result lasts until the run's
-  next row (`held`). For example, a run with the times 0, 2.5, 4 and the queue lengths 1, 3, 2 has the
-  values 1, 1, 3, 2 on the grid 0, 2, 3, 4. A point has values only while all its runs have values: from
-  the latest first event, until the first run is cut off. Otherwise the mean would cover only the early
-  or the slow runs, or level off. Only a model with steps can say that a run has stopped by itself, and so
-  keeps its final value. `clock_times.py` finds the grid, and the times that belong to each point.
+  next row. For example, a run with the times 0, 2.5, 4 and the queue lengths 1, 3, 2 has the values
+  1, 1, 3, 2 on the grid 0, 2, 3, 4. `clock_times.py` finds the grid, and the times of each point.
+
+On both axes, the setting `after_end` says what a series is after its run has ended:
+
+    last      its final value
+    zero      0
+    unknown   NaN. A mean covers all runs of its point, so the curve ends with the shortest run
+    null      as `unknown`, but a final 0 stays 0 while another run of the point goes on. If that
+              leaves too little of a curve, `check_ends` asks for the setting
+
+Series are extended before a formula is computed, so `burnt / step` keeps falling after a fire has ended.
+A run that has used up `simulation.steps` has not ended by itself, and is never extended.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import reduce
 from itertools import groupby
+from typing import NamedTuple
 
 import numpy as np
 
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.results.series.batches import Batch, Choice, read_batches
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.series.batches import Batch, Choice, batch_of, read_batches
 from quorumlab.sim_core.results.series.clock_times import ClockTimes
 from quorumlab.sim_core.results.series.running_sums import Flags
 from quorumlab.sim_core.results.series.steps import VALUES_AT_ONCE, StepsOf
-from quorumlab.sim_core.settings.metrics.expressions import LENGTH
+from quorumlab.sim_core.settings.metrics.of_figures import RUNNING_MEAN
 
 Steps = np.typing.NDArray[np.intp]
+Compute = Callable[[Batch, Values, Mapping[str, Values]], Values]
+"""Returns a formula's values `[n_runs, n_places]`, given runs, their steps or times, and their series."""
+NEEDS_AFTER_END = "needs-after-end"
+"""The code of the error that a mean depends on the setting `after_end`."""
+NEGLIGIBLE = 0.05
+"""Without `after_end`, a curve may lose less than this share of its point's steps or time."""
+
+
+class _Ends(NamedTuple):
+    """How a series ends in some runs. Each array is `[n_runs]`, and places are steps or times."""
+
+    places: Values
+    finals: Values
+    limits: Values
+    """The last place to which a run may be extended."""
 
 
 @dataclass
 class _Span:
-    """The times at which all runs of a point have a value."""
+    """The steps or times that the runs of a point cover with a series."""
 
-    begin: float = -math.inf
-    last_event: float = -math.inf
-    cut_off: float = math.inf
-    first_stop: float = math.inf
+    start: float = math.inf
+    longest: float = -math.inf
+    limit: float = math.inf
+    known: float = math.inf
+    """The earliest end at a value other than 0."""
 
 
 class AlignedRuns:
@@ -77,20 +99,17 @@ class AlignedRuns:
         """Whether the clock decreases within some run, which makes it invalid as a clock."""
         self.of_other_length: set[str] = set()
         """The series that end in a different row than the clock, in a run that has both."""
-        self.is_carried: set[str] = set()
-        """The series in which `values` has carried a final value forward."""
+        self.extended: dict[str, str] = {}
+        """The series that have been extended so far, each with `last` or `zero`."""
         self.times = ClockTimes(len(self._points))
-        self.n_with_events = 0
-        """The number of runs whose clock has a value."""
-        self.is_cut = False
-        """Whether a point omits times at which only some of its runs have values."""
-        self.has_stopped_runs = False
-        """Whether a run has stopped by itself before the clock's last time, and so keeps its value."""
+        self.first_step = max((run.first_step for run in runs), default=0)
+        self._meanings = meanings_of(runs)
         self._collected: dict[str, dict[str, Flags]] = {}
         """By series and label, the steps at which some run has a value other than its last."""
         self._lasts: dict[str, dict[str, int]] = {}
         """By series and label, the last step with a value."""
-        self._spans: dict[str, _Span] = {}
+        self._spans: dict[str, dict[str, _Span]] = {}
+        """By series and label."""
         self._kept: list[Batch] | None = None
         kept = []
         n_values = 0
@@ -108,13 +127,13 @@ class AlignedRuns:
         runs = [run for label, own in self._points.items() if label in labels for run in own]
         batches = read_batches(self._steps_of, runs, self._choose)
         for label, point_batches in groupby(batches, lambda batch: batch.label):
-            unread = {run.run_id: run for run in self._points[label] if _has_stopped(run)}
+            unread = {run.run_id: run for run in self._points[label]}
             for batch in point_batches:
                 yield batch
                 for run in batch.records:
                     unread.pop(run.run_id, None)
-            if unread and self.clock is None:
-                yield _without_steps([*unread.values()], self.names)
+            if unread:  # these runs have ended before they recorded anything
+                yield batch_of([*unread.values()], {})
 
     def _survey(self, batch: Batch) -> None:
         n_rows = {name: _n_rows(values) for name, values in batch.series.items()}
@@ -125,30 +144,69 @@ class AlignedRuns:
             points[batch.label] = _either(points.get(batch.label, is_collected), is_collected)
             lasts = self._lasts.setdefault(name, {})
             lasts[batch.label] = max(lasts.get(batch.label, -1), int(n_rows[name].max()) - 1)
-        if self.clock is not None and self.clock in batch.series:
-            self._survey_times(batch, batch.series[self.clock])
+        start = 0.0
+        if self.clock is not None:
+            times = batch.of(self.clock)
+            self.does_clock_fall |= bool((times < np.fmax.accumulate(times, axis=1)).any())
+            self.times.add(batch.label, times)
+            start = times.min(where=np.isfinite(times), initial=math.inf)
             for name, series_rows in n_rows.items():
-                if ((series_rows > 0) & (series_rows != n_rows[self.clock])).any():
+                if (
+                    self.clock in n_rows
+                    and ((series_rows > 0) & (series_rows != n_rows[self.clock])).any()
+                ):
                     self.of_other_length.add(name)
+        for name in self.names:
+            ends = self._ends(batch, name)
+            span = self._spans.setdefault(name, {}).setdefault(batch.label, _Span())
+            span.start = min(span.start, start)
+            span.longest = ends.places.max(initial=span.longest)
+            span.limit = ends.limits.min(initial=span.limit)
+            span.known = ends.places.min(where=ends.finals != 0, initial=span.known)
 
-    def _survey_times(self, batch: Batch, times: Values) -> None:
-        self.does_clock_fall |= bool((times < np.fmax.accumulate(times, axis=1)).any())
-        is_time = np.isfinite(times)
-        self.times.add(batch.label, times)
-        has_events = is_time.any(axis=1)
-        self.n_with_events += int(has_events.sum())
-        firsts = times.min(axis=1, where=is_time, initial=math.inf)
-        lasts = times.max(axis=1, where=is_time, initial=-math.inf)
-        span = self._spans.setdefault(batch.label, _Span())
-        span.begin = firsts.max(where=has_events, initial=span.begin)
-        span.last_event = lasts.max(initial=span.last_event)
-        has_stopped = (batch.lengths < batch.ends) & (batch.records[0].horizon > 1)
-        span.cut_off = lasts.min(where=has_events & ~has_stopped, initial=span.cut_off)
-        span.first_stop = lasts.min(where=has_events & has_stopped, initial=span.first_stop)
+    def _ends(self, batch: Batch, name: str) -> _Ends:
+        values = batch.of(name)
+        last_rows = _n_rows(values) - 1
+        finals = values[np.arange(len(values)), last_rows]
+        if self.clock is not None:
+            times = batch.of(self.clock)
+            places = times.max(axis=1, where=np.isfinite(times), initial=-math.inf)
+            return _Ends(places, finals, np.where(batch.ends < batch.limits, math.inf, places))
+        # If a model collects rarely, its state may have changed since the last collection, or the
+        # run may have stopped before the first one.
+        results = np.array([run.metrics.get(name) for run in batch.records], dtype=float)
+        finals = np.where((last_rows < batch.ends) & ~np.isnan(results), results, finals)
+        return _Ends(np.maximum(last_rows, batch.ends), finals, batch.limits)
+
+    def _rule(self, name: str) -> str | None:
+        """Return what holds for a series after the end. A total stays, and a running mean never jumps to 0."""
+        running = RUNNING_MEAN.fullmatch(name)
+        rule = self._meanings.after_end_of(running["name"] if running else name)
+        if rule == "zero" and running:
+            return "unknown"
+        return "last" if rule == "zero" and self._meanings.of(name).is_count else rule
+
+    def _has_values(self, name: str, label: str) -> bool:
+        return self._lasts.get(name, {}).get(label, -1) >= 0
+
+    def check_ends(self, names: Iterable[str]) -> None:
+        """Check that the mean curves of some series depend on no assumption that the study has not made.
+
+        Raises:
+            UserError: Runs of a point end at different times, and `after_end` says nothing about it.
+        """
+        for name in (name for name in names if self._rule(name) is None):
+            for label, span in self._spans.get(name, {}).items():
+                end = min(span.longest, span.limit)
+                known = max(span.known, span.start)
+                is_short = known < end and end - known >= NEGLIGIBLE * (end - span.start)
+                if is_short and self._has_values(name, label):
+                    raise _question(name, label, self.clock or "step", known, span.longest)
 
     def has_steps(self, name: str) -> bool:
-        """Return whether a series has a value after the first step, where scalars are stored."""
-        return any(last > 0 for last in self._lasts.get(name, {}).values())
+        """Return whether a series is more than a scalar, which is stored as one value at the first step."""
+        is_late = any(last > self.first_step for last in self._lasts.get(name, {}).values())
+        return is_late or any(flags.any() for flags in self._collected.get(name, {}).values())
 
     @property
     def labels(self) -> Collection[str]:
@@ -167,6 +225,14 @@ class AlignedRuns:
         flags = reduce(_either, map(collected.__getitem__, labels), np.zeros(0, dtype=bool))
         lasts = np.array([self._lasts[name][label] for label in labels], dtype=np.intp)
         return np.union1d(np.flatnonzero(flags), lasts[lasts >= 0])
+
+    def places(self, name: str, label: str) -> Values:
+        """Return the steps or times of one point's series, up to the end of its longest run."""
+        if self.clock is None or not self._has_values(name, label):
+            return self.steps(name, [label]).astype(np.float64)
+        grid = self.times.grid
+        is_reached = grid <= self._spans[name][label].longest + self.times.rounding
+        return grid[is_reached & self.times.of_curve([label], grid)]
 
     def grid(self, names: Collection[str]) -> Values:
         """Return the steps at which each named series has a value in some point.
@@ -187,16 +253,32 @@ class AlignedRuns:
                     yield batch.rows(slice(first, first + n_runs))
 
     def values(self, batch: Batch, name: str, grid: Values) -> Values:
-        """Return a series at some steps, as `[n_runs, len(grid)]`. A run that lacks the series has NaN."""
-        aligned = np.full((len(batch.records), len(grid)), np.nan)
-        if name in batch.series:
-            self._fill_steps(aligned, batch, name, grid.astype(np.intp))
+        """Return a series on a grid of steps or times, as `[n_runs, len(grid)]`."""
+        return self.computed(batch, [name], grid, lambda _runs, _places, series: series[name])
+
+    def computed(
+        self, batch: Batch, names: Collection[str], grid: Values, compute: Compute
+    ) -> Values:
+        """Return a formula of the series `names` on a grid of steps or times, as `[n_runs, len(grid)]`."""
+        if self.clock is None:
+            return compute(batch, grid, {name: self._at_steps(batch, name, grid) for name in names})
+        is_over = grid > self._ends(batch, self.clock).places[:, np.newaxis] + self.times.rounding
+        later = {name: self._after_end(batch, name, grid, is_over) for name in names}
+        aligned = np.empty(is_over.shape)
+        for row, is_later in enumerate(is_over):
+            run = batch.rows(slice(row, row + 1))
+            times, series = self.alone(run, names)
+            held = np.r_[np.nan, compute(run, times, series)[0]]
+            aligned[row] = held[np.searchsorted(times, grid, "right")]
+            if is_later.any():
+                series = {name: values[np.newaxis, row, is_later] for name, values in later.items()}
+                aligned[row, is_later] = compute(run, grid[is_later], series)[0]
         return aligned
 
     def alone(self, run: Batch, names: Collection[str]) -> tuple[Values, dict[str, Values]]:
         """Return the steps or times of a single run, and the values of the named series there.
 
-        No value is carried beyond the end of the run. A clock has only the times at which one of
+        The run is not extended. A clock has only the times at which one of
         the series has a value. The other series keep their latest value there.
         """
         needed = [*names, *filter(None, [self.clock])]
@@ -210,42 +292,44 @@ class AlignedRuns:
         grid = np.unique(times[np.isfinite(times) & np.any(has_value, axis=0)])
         return grid, {name: _latest(times, run.series[name][0], grid)[np.newaxis] for name in names}
 
-    def _fill_steps(self, aligned: Values, batch: Batch, name: str, steps: Steps) -> None:
-        values = batch.series[name]
-        n_stored = np.searchsorted(steps, values.shape[1])
-        aligned[:, :n_stored] = values[:, steps[:n_stored]]
+    def _at_steps(self, batch: Batch, name: str, grid: Values) -> Values:
+        steps = grid.astype(np.intp)
         point_steps = self.steps(name, [batch.label])
         is_collected = np.isin(steps, point_steps) | (steps > point_steps.max(initial=-1))
-        aligned[:, ~is_collected] = np.nan
-        final, first = (array[:, np.newaxis] for array in _final_values(values, batch.lengths))
-        # If a model collects rarely, its state may have changed since the last collection, or the
-        # run may have stopped before the first one.
-        results = np.array([[run.metrics.get(name)] for run in batch.records], dtype=float)
-        is_later = (_n_rows(values) < batch.lengths)[:, np.newaxis] & ~np.isnan(results)
-        final = np.where(is_later, results, final)
-        first = np.where(is_later, batch.lengths[:, np.newaxis], first)
-        stands_in = is_collected & (first <= steps) & (steps < batch.ends[:, np.newaxis])
-        stands_in &= ~np.isnan(final)
-        if stands_in.any():
-            self.is_carried.add(name)
-            np.copyto(aligned, final, where=stands_in)
-
-    def held(self, label: str, runs: Sequence[tuple[Values, Values]], grid: Values) -> Values:
-        """Return runs of a point as `[n_runs, len(grid)]`, given the times and the values of each."""
-        aligned = np.array(
-            [np.r_[np.nan, values][np.searchsorted(times, grid, "right")] for times, values in runs]
-        )
-        span = self._spans.get(label, _Span())
-        rounding = self.times.rounding
-        aligned[:, grid > span.cut_off + rounding] = np.nan
-        is_early = grid < span.begin
-        self.is_cut |= (
-            span.cut_off + rounding < span.last_event or not np.isnan(aligned[:, is_early]).all()
-        )
-        aligned[:, is_early] = np.nan
-        end = min(span.cut_off, grid[-1])
-        self.has_stopped_runs |= span.first_stop + rounding < end
+        is_over = is_collected & (steps > self._ends(batch, name).places[:, np.newaxis])
+        aligned = self._after_end(batch, name, grid, is_over)
+        values = batch.of(name)
+        n_stored = np.searchsorted(steps, values.shape[1])
+        is_own = (is_collected & ~is_over)[:, :n_stored]
+        np.copyto(aligned[:, :n_stored], values[:, steps[:n_stored]], where=is_own)
         return aligned
+
+    def _after_end(self, batch: Batch, name: str, grid: Values, is_over: Flags) -> Values:
+        """Return a series at the places `[n_runs, len(grid)]` that are after the end, and NaN elsewhere."""
+        rule = self._rule(name)
+        if rule == "unknown" or not self._has_values(name, batch.label) or not is_over.any():
+            return np.full(is_over.shape, np.nan)
+        _, finals, limits = self._ends(batch, name)
+        if rule is None:
+            longest = self._spans[name][batch.label].longest + self.times.rounding
+            limits = np.where(finals == 0, np.minimum(limits, longest), -math.inf)
+        later = finals if rule == "last" else np.zeros(len(finals))
+        is_filled = is_over & (grid <= limits[:, np.newaxis]) & ~np.isnan(later)[:, np.newaxis]
+        if is_filled.any():
+            self.extended[name] = rule or "zero"
+        return np.where(is_filled, later[:, np.newaxis], np.nan)
+
+
+def _question(name: str, label: str, axis: str, shortest: float, longest: float) -> UserError:
+    return UserError(
+        f"the runs of {label} end between {axis} {shortest:g} and {longest:g}, so the mean of {name} "
+        "depends on what holds after the end of a run",
+        code=NEEDS_AFTER_END,
+        subjects=(name,),
+        advice="Set after_end=last if a run keeps its last value, as a stock does, or after_end=zero if "
+        "it has 0 from then on, as sales do. With after_end=unknown, the mean ends with the shortest "
+        "run. To decide for each series, set after_end.SERIES",
+    )
 
 
 def _latest(times: Values, values: Values, grid: Values) -> Values:
@@ -255,23 +339,6 @@ def _latest(times: Values, values: Values, grid: Values) -> Values:
         return np.full(len(grid), np.nan)
     latest = np.searchsorted(times[is_event], grid, side="right") - 1
     return np.where(latest >= 0, values[is_event][latest], np.nan)
-
-
-def _final_values(values: Values, lengths: Values) -> tuple[Values, Values]:
-    """Return the final value of each run, and the first step that this value may fill."""
-    last = values.shape[1] - 1 - np.isnan(values)[:, ::-1].argmin(axis=1)
-    return values[np.arange(len(values)), last], np.maximum(last + 1, lengths)
-
-
-def _has_stopped(run: RunRecord) -> bool:
-    return bool(run.horizon > 1 and run.details.get(LENGTH, run.horizon) < run.horizon)
-
-
-def _without_steps(runs: Sequence[RunRecord], names: Iterable[str]) -> Batch:
-    """Return a batch of runs that stopped before collecting anything, and only have results."""
-    series = {name: np.full((len(runs), 1), np.nan) for name in names}
-    lengths, ends = np.array([(run.details[LENGTH], run.last_held) for run in runs], dtype=float).T
-    return Batch(runs, series, lengths, ends)
 
 
 def before_gaps(steps: Values | Steps) -> Steps:

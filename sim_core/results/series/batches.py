@@ -29,19 +29,40 @@ class Batch(NamedTuple):
     records: Sequence[RunRecord]
     series: Mapping[str, Values]
     """`[n_runs, n_steps]` for each series that these runs have."""
-    lengths: Values
     ends: Values
-    """A run's final value may fill the steps from its entry in `lengths` to its entry here."""
+    """The last step that each run has taken. A returned list ends on its own, so it has -1."""
+    limits: Values
+    """The last step that each run was allowed to take."""
 
     @property
     def label(self) -> str:
         """The label of the point."""
         return self.records[0].label
 
+    def of(self, name: str) -> Values:
+        """Return a series, or one column of NaN if these runs lack it."""
+        return self.series.get(name, np.full((len(self.records), 1), np.nan))
+
     def rows(self, runs: slice) -> Batch:
         """Return some of the runs."""
         series = {name: values[runs] for name, values in self.series.items()}
-        return Batch(self.records[runs], series, self.lengths[runs], self.ends[runs])
+        return Batch(self.records[runs], series, self.ends[runs], self.limits[runs])
+
+
+def batch_of(
+    runs: Sequence[RunRecord], series: Mapping[str, Values], last_rows: Sequence[int] | None = None
+) -> Batch:
+    """Return a batch. A run that does not report its length ends at its entry in `last_rows`."""
+    ends = np.full(len(runs), -1.0)
+    limits = np.full(len(runs), math.inf)
+    for row, run in enumerate(runs):
+        if run.horizon > 1:
+            limits[row] = run.last_held - 1 + run.first_step
+            if LENGTH in run.details:
+                ends[row] = run.details[LENGTH] - 1 + run.first_step
+            elif last_rows is not None:
+                ends[row] = last_rows[row]
+    return Batch(runs, series, ends, limits)
 
 
 def read_batches(steps_of: StepsOf, runs: Sequence[RunRecord], choose: Choice) -> Iterator[Batch]:
@@ -74,7 +95,7 @@ def _split(
     has_any = ~np.isnan(next(iter(columns.values())))
     if not has_any.all():
         has_any = steps[names].notna().any(axis=1).to_numpy()
-    lengths = (np.maximum.reduceat(np.where(has_any, step, -1), starts) + 1).tolist()
+    last_rows = np.maximum.reduceat(np.where(has_any, step, -1), starts).tolist()
     keys = zip(*(owner.take(starts).tolist() for owner in owners), strict=True)
     matches = enumerate(map(known.get, keys))
     bounds = [*starts.tolist(), len(steps)]
@@ -89,15 +110,7 @@ def _split(
             values = np.full((len(records), step[rows].max() + 1), np.nan)
             values[places] = column[rows]
             series[name] = _cumulative(values) if meanings.of(name).is_count else values
-        spans = np.array([_stand_in(run, lengths[number]) for number, run in records.items()])
-        yield Batch([*records.values()], series, spans[:, 0], spans[:, 1])
-
-
-def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
-    """Return the range of steps that a final value may fill. Gaps within a run are not filled."""
-    if record.horizon > 1:
-        return record.details.get(LENGTH, length), record.last_held
-    return 0, math.inf
+        yield batch_of([*records.values()], series, [last_rows[number] for number in records])
 
 
 def _cumulative(values: Values) -> Values:

@@ -122,7 +122,7 @@ class ClockTimes:
             for each, place in zip(times, places, strict=True)
         ]
         is_over = [place == len(each) for each, place in zip(times, places, strict=True)]
-        # After its last time, a point has values only if its runs have stopped by themselves.
+        # After its last time, a point has values only if `after_end` extends its runs.
         if self.are_samples:
             return np.asarray(np.all(np.logical_or(is_own, is_over), axis=0))
         return np.asarray(np.any(is_own, axis=0) | np.all(is_over, axis=0))

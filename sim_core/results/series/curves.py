@@ -1,6 +1,6 @@
-"""The mean curves of points over the steps. Figures, bands and MLflow share the same three steps.
+"""The mean curves of points over time. Figures, bands and MLflow share the same three steps.
 
-1. `AlignedRuns` gives each run a value at each step. A run that stopped early keeps its final value.
+1. `AlignedRuns` gives each run a value at each step or time, and applies `after_end`.
 2. `DrawMeans` merges the seeds of one draw, because they are not independent.
 3. `RunningSums` computes the mean and the spread, with a few runs in memory at a time. Percentiles
    and the band of a difference keep the runs instead.
@@ -22,13 +22,12 @@ from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.per_draw import has_several_seeds
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, Steps
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import COLUMNS, COST, PREFIX, RESOURCES
 
-CARRIED = "runs that stopped early keep their final value"
 Seed = tuple[int, int]
 """A key that is shared by the runs, or the draws, of different points with the same random numbers."""
 
@@ -73,7 +72,7 @@ class DrawMeans:
                 rows = np.array(self._waiting.pop(key))
                 draws.append(draw)
                 with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
-                    means.append(np.nansum(rows, axis=0) / (~np.isnan(rows)).sum(axis=0))
+                    means.append(rows.mean(axis=0))
         return draws, np.reshape(means, (len(draws), values.shape[1]))
 
 
@@ -89,26 +88,27 @@ def is_share_of_runs(
 
 
 class StepCurve(NamedTuple):
-    """A curve with the steps at which its series was collected."""
+    """A curve with the steps or times at which its series was collected."""
 
-    steps: Steps
+    steps: Values
     curve: Curve
 
 
 def _without_signs_of_infinity(values: Values) -> Values:
-    """Make all infinities positive. Opposite ones would average to NaN, and so be left out."""
+    """Make all infinities positive. Opposite ones would average to NaN, which means no value."""
     return np.where(np.isinf(values), np.inf, values)
 
 
 def curves_of_points(runs: AlignedRuns) -> Iterator[tuple[str, dict[str, StepCurve]]]:
     """Yield the label of each point, with its mean curve of each series."""
     draws = DrawMeans(runs.records)
-    for label, batches in groupby(runs.batches(runs.labels, runs.n_steps), lambda b: b.label):
-        steps = {name: runs.steps(name, [label]) for name in runs.names}
+    n_places = runs.n_steps if runs.clock is None else len(runs.times.grid)
+    for label, batches in groupby(runs.batches(runs.labels, n_places), lambda b: b.label):
+        steps = {name: runs.places(name, label) for name in runs.names if name != runs.clock}
         sums = {name: RunningSums(len(own)) for name, own in steps.items() if len(own)}
         for batch in batches:
             for name, own_sums in sums.items():
-                values = runs.values(batch, name, steps[name].astype(np.float64))
+                values = runs.values(batch, name, steps[name])
                 own_sums.add(draws.add(name, batch.records, _without_signs_of_infinity(values))[1])
         yield label, {name: StepCurve(steps[name], own.curve()) for name, own in sums.items()}
 
@@ -118,10 +118,11 @@ def curves_of_runs(runs: AlignedRuns) -> Iterator[tuple[RunRecord, dict[str, Ste
     for batch in runs.batches(runs.labels, runs.n_steps):
         for row, run in enumerate(batch.records):
             curves = {}
-            for name, values in batch.series.items():
-                steps = np.flatnonzero(~np.isnan(values[row]))
-                if len(steps):
-                    sums = RunningSums(len(steps))
-                    sums.add(values[np.newaxis, row, steps])
-                    curves[name] = StepCurve(steps, sums.curve())
+            for name in (name for name in batch.series if name != runs.clock):
+                steps, series = runs.alone(batch.rows(slice(row, row + 1)), [name])
+                has_value = ~np.isnan(series[name][0])
+                if has_value.any():
+                    sums = RunningSums(int(has_value.sum()))
+                    sums.add(series[name][:, has_value])
+                    curves[name] = StepCurve(steps[has_value], sums.curve())
             yield run, curves

@@ -17,16 +17,20 @@ class Curve(NamedTuple):
     """A series over the runs of a point. Undefined values are NaN."""
 
     n: Values
-    """The number of runs with a value at each step."""
+    """The number of runs at each step, or 0 where one of them has no value."""
     mean: Values
     sd: Values
     are_events: bool
     """Whether all values are 0 or 1."""
     is_never_negative: bool
+    is_partial: Flags
+    """The steps at which only some of the runs have a value."""
 
 
 class RunningSums:
     """Sums of a series at each step. Values whose magnitude exceeds `largest` are left out.
+
+    A mean covers all runs, so a step at which any run is undefined has none.
 
     The sums are of deviations from one of the step's values, so that a small spread is not lost to
     rounding.
@@ -37,11 +41,14 @@ class RunningSums:
         self._largest = largest
         self._sums = np.zeros((4, n_steps))
         """Four rows: the count, the origin, the sum of deviations, and the sum of their squares."""
+        self.is_lacking = np.zeros(n_steps, dtype=bool)
+        """The steps at which some run is undefined."""
         self._are_events = True
         self._is_never_negative = True
 
     def add(self, values: Values) -> None:
         """Add runs `[n_runs, n_steps]`, which have NaN where they are undefined."""
+        self.is_lacking |= np.isnan(values).any(axis=0)
         is_counted = np.abs(values) <= self._largest
         self._is_never_negative = self._is_never_negative and not (values < 0).any()
         if self._are_events:
@@ -57,8 +64,10 @@ class RunningSums:
 
     def curve(self) -> Curve:
         """Return the curve of the runs so far."""
-        n, origin, distances, squares = self._sums
+        counted, origin, distances, squares = self._sums
+        n = np.where(self.is_lacking, 0.0, counted)
         with np.errstate(over="ignore", invalid="ignore", divide="ignore"):
             mean = (n * origin + distances) / n
             sd = np.sqrt(np.maximum(squares - distances * distances / n, 0) / (n - 1))
-        return Curve(n.copy(), mean, sd, self._are_events, self._is_never_negative)
+        mean[self.is_lacking] = sd[self.is_lacking] = np.nan
+        return Curve(n, mean, sd, self._are_events, self._is_never_negative, counted > n)

@@ -12,7 +12,8 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.stored_series import series_of
-from quorumlab.sim_core.settings.metrics.names import COLUMNS, under_own_names
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
+from quorumlab.sim_core.settings.metrics.names import COLUMNS, PREFIX, under_own_names
 from quorumlab.sim_core.text.escaping import as_text, fits_one_column
 
 if TYPE_CHECKING:
@@ -35,8 +36,8 @@ def steps_frame(
 ) -> pd.DataFrame:
     """Return a row per run and step with its metrics; undefined values are NaN.
 
-    Columns `run_id`, `label` and `replicate` come first. If `names` has the stored names of some
-    series, the others may be left out.
+    A model that has recorded no initial state has no row for step 0. Columns `run_id`, `label` and
+    `replicate` come first. If `names` has the stored names of some series, the others may be left out.
     """
     import pandas as pd
 
@@ -92,20 +93,26 @@ def _steps(
     if model_steps is not None:
         return model_steps[model_steps["step"] < model_steps["run"].map(horizons)]
     numbers = list[int]()
+    firsts = list[int]()
     lengths = list[int]()
     buffers: dict[str, array[float]] = {}
     n_rows = 0
     for record, series in series_of(ledger, list(records.values()), names):
+        has_step_0 = not record.first_step or any(not np.isnan(each[0]) for each in series.values())
+        first = 0 if has_step_0 else 1
         for name, values in series.items():
-            _filled_up(buffers.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
+            column = _filled_up(buffers.setdefault(name, array("d")), n_rows)
+            column.frombytes(values[first:].tobytes())
         numbers.append(record.number)
-        lengths.append(max(map(len, series.values()), default=0))
+        firsts.append(first)
+        lengths.append(max((len(values) - first for values in series.values()), default=0))
         n_rows += lengths[-1]
     columns = {name: np.frombuffer(_filled_up(buffers[name], n_rows)) for name in sorted(buffers)}
     sizes = np.array(lengths, dtype=int)
     index_columns = {
         "run": np.repeat(np.array(numbers, dtype=int), sizes),
-        "step": np.arange(n_rows) - np.repeat(np.cumsum(sizes) - sizes, sizes),
+        "step": np.arange(n_rows)
+        - np.repeat(np.cumsum(sizes) - sizes - np.array(firsts, dtype=int), sizes),
     }
     return pd.DataFrame({**index_columns, **under_own_names(columns, COLUMNS)})
 
@@ -115,6 +122,17 @@ def _filled_up(column: array[float], n_rows: int) -> array[float]:
     if len(column) < n_rows:
         column.extend(array("d", [np.nan]) * (n_rows - len(column)))
     return column
+
+
+def column_of(stored: str) -> str:
+    """Return the column that a table of steps has for a series, given its stored name."""
+    return PREFIX + stored if stored in COLUMNS else stored
+
+
+def axes_of(meanings: Meanings) -> dict[str, str]:
+    """Return the column of each series that has a clock or an index, with the column of that axis."""
+    axes = {name: column_of(axis) for name, axis in meanings.axes.items() if name != axis}
+    return under_own_names(axes, COLUMNS)
 
 
 def swept_settings(records: Sequence[RunRecord], taken: Container[str]) -> pd.DataFrame:

@@ -58,7 +58,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 LINES_AT_ONCE = 2_000
-CURVES_VERSION = 2
+CURVES_VERSION = 3
 """Stands for the curves in a `digest`. Raise it if the same runs get other curves, to replace the old ones."""
 WHOLE = "experiment"
 """The subject of the MLflow run that represents the whole experiment."""

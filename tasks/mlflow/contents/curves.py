@@ -1,11 +1,15 @@
 """Compute the curves for MLflow: the step series of runs, and the machine's resource usage.
 
 Each logged value is the true value of its step. A long curve only leaves steps out, as a figure does.
+
+A series with a clock or an index is logged over that axis. MLflow's steps are integers, so each gets the
+latest value up to it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -23,11 +27,13 @@ from quorumlab.sim_core.results.series.curves import (
     is_share_of_runs,
 )
 from quorumlab.sim_core.results.series.spans import extreme_steps
-from quorumlab.sim_core.results.series.steps import StepsOf
+from quorumlab.sim_core.results.series.steps import StepsOf, axes_of
 from quorumlab.sim_core.text.escaping import mlflow_keys
 from quorumlab.tasks.mlflow.contents.names import BOUNDS
 from quorumlab.tasks.monitoring.sampling import read_resources
 
+MAX_STEP = 2**53
+"""A float cannot hold every integer above this."""
 MAX_ROWS = 100
 """A curve with more values is thinned to about this many."""
 FEW_POINTS = 10
@@ -84,9 +90,27 @@ def step_curves(
         of_points: Whether to average the runs of each point.
     """
     meanings = meanings_of(runs)
-    aligned = AlignedRuns(steps_of, runs, meanings.main)
-    if aligned.n_steps <= 1:
-        return {}
+    axes = axes_of(meanings)
+
+    def over(axis: str | None, names: Collection[str]) -> list[str]:
+        shown = meanings.main(name for name in names if name not in axes.values())
+        own = [name for name in shown if axes.get(name) == axis]
+        return [*own, axis] if own and axis is not None and axis in names else own
+
+    curves: dict[Subject, list[Thinned]] = {}
+    for axis in dict.fromkeys([None, *map(axes.get, meanings.main(axes))]):
+        aligned = AlignedRuns(steps_of, runs, partial(over, axis), axis)
+        if any(map(aligned.has_steps, aligned.names)) and not aligned.does_clock_fall:
+            for subject, own in _curves_over_axis(aligned, rows, of_points=of_points).items():
+                curves.setdefault(subject, []).extend(own)
+    return curves
+
+
+def _curves_over_axis(
+    aligned: AlignedRuns, rows: int, *, of_points: bool
+) -> dict[Subject, list[Thinned]]:
+    runs = aligned.records
+    meanings = meanings_of(runs)
     subjects: Iterator[tuple[Subject, dict[str, StepCurve]]]
     if of_points:
         subjects = curves_of_points(aligned)
@@ -96,8 +120,11 @@ def step_curves(
     binary = set(aligned.names)  # as in a figure, all points have the same kind of interval
     for subject, curves in subjects:
         binary -= {name for name, own in curves.items() if not own.curve.are_events}
-        if any(own.steps[-1] > 0 for own in curves.values()):
-            kept[subject] = {name: _thin(curves[name], rows) for name in meanings.main(curves)}
+        if any(len(own.steps) > 1 or own.steps[0] > aligned.first_step for own in curves.values()):
+            kept[subject] = {
+                name: _thin(curves[name], rows, aligned.times.rounding)
+                for name in meanings.main(curves)
+            }
     shares = {name for name in binary if is_share_of_runs([name], meanings, runs)}
     keys = mlflow_keys(aligned.names, list(BOUNDS))
     return {
@@ -114,12 +141,16 @@ def _kept_places(values: Values, rows: int) -> NDArray[np.intp]:
     return finite[extreme_steps(values[np.newaxis, finite], rows)]
 
 
-def _thin(whole: StepCurve, rows: int) -> _Kept:
+def _thin(whole: StepCurve, rows: int, rounding: float) -> _Kept:
+    """Return about `rows` values at whole steps. Times within `rounding` of a whole number count as that."""
     curve = whole.curve
-    places = _kept_places(curve.mean, rows)
-    return _Kept(
-        whole.steps[places], Samples(curve.n[places], curve.mean[places], curve.sd[places])
-    )
+    steps = np.ceil(whole.steps - rounding)
+    is_latest = np.diff(steps, append=np.inf) > 0
+    is_reached = steps <= whole.steps[np.isfinite(curve.mean)].max(initial=-np.inf) + rounding
+    is_kept = is_latest & is_reached & (np.abs(steps) <= MAX_STEP)
+    places = _kept_places(np.where(is_kept, curve.mean, np.nan), rows)
+    samples = Samples(curve.n[places], curve.mean[places], curve.sd[places])
+    return _Kept(steps[places].astype(np.intp), samples)
 
 
 def _with_bounds(key: str, kept: _Kept, *, is_binary: bool) -> Thinned:
