@@ -230,11 +230,7 @@ def _summary(boundary: Boundary) -> str:
 def _cautions(boundary: Boundary) -> Iterator[str]:
     lines = boundary.lines
     failed = [line for line in lines if line.has_failed_runs]
-    lacking = [
-        line
-        for line in lines
-        if any(0 < each.n_values < each.n_runs for each in line.search.curve.values())
-    ]
+    lacking = [line for line in lines if line.has_missing_values]
     is_summary = len(lines) > MAX_IN_A_SENTENCE
     cut = [line for line in lines if line.is_cut and (line.crossings or is_summary)]
     doubtful = [line for line in lines if line.crossings and line.search.sides.doubtful]
@@ -243,12 +239,17 @@ def _cautions(boundary: Boundary) -> Iterator[str]:
         line
         for line in lines
         if boundary.is_too_wide(line)
-        and not (line.has_failed_runs or line.search.is_at_limit or line.search.wanted)
+        and not (
+            line.has_failed_runs
+            or line.has_missing_values
+            or line.search.is_at_limit
+            or line.search.wanted
+        )
     ]
     key = f"thresholds.{boundary.name}"
     for concerned, words in (
         (failed, "points with a failed run are left out"),
-        (lacking, "runs without a value are left out"),
+        (lacking, "points at which a run has no value are left out"),
         (cut, "times at which a run has no value are left out"),
         (doubtful, "it may cross again, but the runs are too few to show that"),
         (at_limit, f"the search has stopped at {key}.max_runs={boundary.asked.max_runs}"),

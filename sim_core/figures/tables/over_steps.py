@@ -166,8 +166,8 @@ class TimeCourses:
             dict.fromkeys(operand for operands in self._operands.values() for operand in operands)
         )
         self._used = used or [clock or series[0]]  # a formula without series needs steps too
-        labels = {*subject.labels, *(subject.controls.labels if subject.controls else ())}
-        self._records = [run for run in source.finished if run.label in labels]
+        self._labels = {*subject.labels, *(subject.controls.labels if subject.controls else ())}
+        self._records = [run for run in source.finished if run.label in self._labels]
         self._runs = AlignedRuns(source.steps_of, self._records, self._used, clock)
 
     @property
@@ -258,10 +258,11 @@ class TimeCourses:
             numbers = as_shares(subject, numbers, is_whole=False)
         times = self._runs.times if self._clock else None
         rows, is_thinned = _rows(subject, courses, numbers, times, is_stacked=is_stacked)
+        lost = subject.failed | (self._labels & source.lost.keys())
         is_cut = any(course.is_cut for course in courses)
         if rows[STEP][rows["value"].notna()].nunique() < 2:
-            has_values = is_cut or (times is not None and times.are_samples)
-            if not has_values or (subject.failed and not self._has_runs):
+            has_values = is_cut or lost or (times is not None and times.are_samples)
+            if not has_values or (lost and not self._has_runs):
                 return None
             if not self._has_runs:
                 raise UserError(
@@ -321,9 +322,10 @@ class TimeCourses:
                 "their curves are missing" if subject.arrangement.layout.is_grid else "left out"
             )
             extra_notes[f"points without a result: {len(subject.failed):,} ({effect})"] = None
-        n_lost = sum(source.lost.get(label, 0) for label in {*subject.labels} - subject.failed)
-        if n_lost and not subject.is_theory:
-            extra_notes[f"runs without a result: {n_lost:,} (left out)"] = None
+        if lost - subject.failed and not subject.is_theory:
+            extra_notes[f"points with a failed run: {len(lost - subject.failed):,} (no curve)"] = (
+                None
+            )
         named = {} if self._clock else source.words.named_steps()
         shown = [step for step in named if rows[STEP].min() <= step <= rows[STEP].max()]
         table = FigureTable(

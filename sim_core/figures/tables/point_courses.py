@@ -3,7 +3,7 @@
 A formula such as `ill / size` is computed for each run, before any mean is taken. `after_end` extends
 the series first. Over a clock, the formula is computed on the run's own rows, and only its result is
 aligned, since `x - exp(-t)` must not join an old `x` with the `t` of another run. A point has no number
-where one of its runs has no value. A formula of the settings and `step` alone is computed once for each
+where one of its runs has no value, and none at all if a run has failed. A formula of the settings and `step` alone is computed once for each
 point. `relative_to` divides the finished means, as it does over a factor.
 
 The steps of all runs may not fit into memory, so only sums are kept of a point's runs. There are
@@ -35,6 +35,7 @@ from quorumlab.sim_core.inference.descriptive.estimates import Estimate, percent
 from quorumlab.sim_core.inference.descriptive.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Samples
+from quorumlab.sim_core.results.means.survivors import lost_runs
 from quorumlab.sim_core.results.outcomes.formulas import setting_of
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
@@ -71,8 +72,11 @@ class Course:
 class _PointRuns:
     """Collects the runs of one point for one entry."""
 
-    def __init__(self, n_places: int, controls: Mapping[str, _PointRuns], *, keeps: bool) -> None:
+    def __init__(
+        self, n_places: int, controls: Mapping[str, _PointRuns], *, keeps: bool, has_lost_runs: bool
+    ) -> None:
         self._sums = RunningSums(n_places, MAX_DRAWN)
+        self._sums.is_lacking[:] = has_lost_runs
         self._infinite = np.zeros((2, n_places))
         """The number and the total of the values that the sums leave out."""
         self._controls = controls
@@ -172,7 +176,7 @@ def add_runs(
     for label, of_courses in of_controls.items():
         for course, point in zip(courses, of_courses, strict=True):
             course.of_controls[label] = point.estimated(estimate)["value"]
-            course.is_cut |= bool(point.curve.is_partial.any())
+            course.is_cut |= bool(point.curve.is_partial.any()) and label not in subject.source.lost
     has_pairs = bool(controls) and not estimate.needs_runs
     partners = {
         label: {controls[cell]: of_controls[controls[cell]] for cell in point_cells if has_pairs}
@@ -183,7 +187,7 @@ def add_runs(
             curve = point.curve
             course.sizes.update(np.unique(curve.n).tolist())
             course.are_events &= curve.are_events
-            course.is_cut |= bool(curve.is_partial.any())
+            course.is_cut |= bool(curve.is_partial.any()) and label not in subject.source.lost
             course.is_never_negative &= curve.is_never_negative
             of_point = {"value": curve.mean, "sd": curve.sd}
             if has_bands:
@@ -259,6 +263,7 @@ class _Reader:
         """With `counts_draws`, the seeds of one draw count as one run."""
         self._runs = runs
         self._courses = courses
+        self._lost = lost_runs(records)
         self._draws = DrawMeans(records if counts_draws else ())
 
     def points(
@@ -280,6 +285,7 @@ class _Reader:
                         for control, control_runs in controls[label].items()
                     },
                     keeps=keeps,
+                    has_lost_runs=label in self._lost,
                 )
                 for index, course in enumerate(self._courses)
             ]

@@ -295,7 +295,7 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
             else None
         )
     tables = courses.tables(subjects)
-    finished = {run.label for run in source.finished}
+    finished = {run.label for run in source.finished} - source.lost.keys()
     failed = {*arrangement.layout.labels, *(controls.labels if controls else ())} - finished
     if failed and any(table is None for table in tables):
         raise UserError(

@@ -24,6 +24,8 @@ class Line(NamedTuple):
     """The user's points on its curve, or on both curves."""
     search: Search
     has_failed_runs: bool = False
+    has_missing_values: bool = False
+    """Whether points are left out, because a finished run has no value."""
     is_cut: bool = False
     """Whether `x` is the time, and times are left out because only some runs have a value there."""
 

@@ -36,7 +36,7 @@ from quorumlab.sim_core.methods.thresholds.results import (
 )
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
-from quorumlab.sim_core.results.records.record import settings_by_label
+from quorumlab.sim_core.results.records.record import meanings_of, settings_by_label
 from quorumlab.sim_core.results.series.aligned_runs import NEEDS_AFTER_END
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -142,6 +142,7 @@ class Reading:
                     points_runs = [self._runs[curve[NO_X]] for curve in line.curves]
                     _expect_shared_times(self._clock, points_runs)
         self._name = name
+        self._skips_missing = meanings_of(records).skips_missing(asked.y)
         self._unit = self._clock or config.output.time.unit
 
     @cached_property
@@ -173,7 +174,12 @@ class Reading:
         curves = self._curves(line)
         labels = frozenset(label for curve in line.curves for label in curve.values())
         read = _LineReader(
-            curves, self._runs, asked.level, is_time=x is None, is_exact=self._is_exact
+            curves,
+            self._runs,
+            asked.level,
+            is_time=x is None,
+            is_exact=self._is_exact,
+            skips_missing=self._skips_missing,
         )
         planned = {
             place: min(self._n_given[curve[place]] for curve in line.curves)
@@ -192,7 +198,9 @@ class Reading:
                 is_exact=self._is_exact,
             )
             search = searched(first, read.if_ended, goal)
-        return Line(line.values, labels, search, read.has_met_failure, read.is_cut)
+        return Line(
+            line.values, labels, search, read.has_met_failure, read.has_met_missing, read.is_cut
+        )
 
 
 def _of_points(counts: Counts, *, is_time: bool) -> Counts:
@@ -211,13 +219,16 @@ class _LineReader:
         *,
         is_time: bool,
         is_exact: bool,
+        skips_missing: bool,
     ) -> None:
+        self._skips_missing = skips_missing
         self._curves = curves
         self._runs = runs
         self._level = level
         self._is_time = is_time
         self._is_exact = is_exact
         self.has_met_failure = False
+        self.has_met_missing = False
         self.is_cut = False
 
     def n_ended(self, x: float) -> int:
@@ -236,7 +247,9 @@ class _LineReader:
         samples: dict[float, Sample] = {}
         for x, n in counts.items():
             points = [self._runs[curve[x]] for curve in self._curves]
-            has_failed = any(any(point.has_failed[:n]) for point in points)
+            has_failed = not self._skips_missing and any(
+                any(point.has_failed[:n]) for point in points
+            )
             self.has_met_failure |= has_failed
             places, values = [x], [point.values for point in points]
             if self._is_time:
@@ -247,8 +260,15 @@ class _LineReader:
             level = values[1][:n] if self._level is None else self._level
             columns = distances(values[0][:n], level).T
             for place, column in zip(places, columns, strict=True):
+                is_missing = not (has_failed or self._skips_missing) and bool(
+                    np.isnan(column).any()
+                )
+                self.has_met_missing |= is_missing
                 samples[place] = sample_of(
-                    column, level=self._level, is_exact=self._is_exact, has_failed=has_failed
+                    column,
+                    level=self._level,
+                    is_exact=self._is_exact,
+                    has_failed=has_failed or is_missing,
                 )
         return samples or dict.fromkeys(counts, Sample(0, is_final=True))
 
