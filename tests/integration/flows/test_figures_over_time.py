@@ -59,6 +59,10 @@ MODELS = """
             return {"done": self.done if self.done % 5 == 0 or not self.running else None, "on": 1}
 
 
+    def sales(early=10, seed=0):
+        return {"sold": [4] * [early, 100][seed]}
+
+
     def fragile(a=0, b=0):
         return {"size": [a, a + b, 1 / (a + b)]}
 
@@ -102,13 +106,13 @@ def run(model, **arguments):
 
 
 def test_final_values_are_carried_before_ratios_and_formulas():
-    done = run("Fire", parameters={"crews": [1, 4]}, steps=20, replicates=1)
+    done = run("Fire", parameters={"crews": [1, 4]}, steps=20, replicates=1, after_end="last")
     ratios = done.plot(x="step", y="burnt", color="crews", relative_to={"crews": 1}).data
     assert ratios.query("f0 == 4")["mean"].tolist() == [min(5, k) / k for k in range(1, 21)]
-    both = done.plot(x="step", y=["burnt / (step + 1)", "2 * step"], color="crews").data
+    both = done.plot(x="step", y=["burnt / step", "2 * step"], color="crews").data
     rates = both.query("f0 == 4 and not is_theory")["mean"].tolist()
     assert rates == [min(5, k) / k for k in range(1, 21)]
-    assert both.query("is_theory")["mean"].tolist() == list(range(0, 40, 2))
+    assert both.query("is_theory")["mean"].tolist() == list(range(2, 41, 2))
 
 
 def test_each_series_has_its_own_length_and_keeps_its_peak():
@@ -121,15 +125,43 @@ def test_each_series_has_its_own_length_and_keeps_its_peak():
     }
 
 
-def test_each_value_lasts_until_the_next_event():
-    done = run("shop", parameters={"seed": [0, 1]})
+@pytest.mark.parametrize(
+    ("after_end", "later"),
+    [("unknown", []), ("last", [[4, 20.5]]), ({"log.queue": "zero"}, [[4, 15]])],
+)
+def test_each_value_lasts_until_the_next_event(after_end, later):
+    done = run("shop", parameters={"seed": [0, 1]}, after_end=after_end)
     data = done.plot(x="log.time", y="log.queue").data
-    # The second run lasts from 2 to 3. At these times, the runs have 20, 20 and 1, 11.
-    assert data[["step", "mean"]].to_numpy().tolist() == [[2, 10.5], [3, 15.5]]
+    # The second run lasts from 2 to 3. At the times 2, 3 and 4, the runs have 20, 20, 30 and 1, 11.
+    assert data[["step", "mean"]].to_numpy().tolist() == [[2, 10.5], [3, 15.5], *later]
     with pytest.raises(UserError, match=r"stays has another length than log\.time"):
         done.plot(x="log.time", y="stays")
     # A series that falls is no clock, whatever its name.
     assert done.plot(x="wait_time", y="size").data[["x", "mean"]].to_numpy().tolist() == [[1, 6.5]]
+
+
+def test_study_is_asked_what_holds_after_the_end():
+    def study(*overrides):
+        asked = "thresholds.low={x: step, y: sold, level: 1}", "experiment.seeds=[0,1]"
+        return quorumlab.run(*QUICK, *asked, *overrides, model="m.py:sales", name="s", quiet=True)
+
+    done = study()
+    with pytest.raises(UserError, match=r"between step 9 and 99.*after_end=last.*after_end=zero"):
+        done.plot(x="step", y="sold")
+    assert done.thresholds.empty
+    assert any("after_end=zero" in warning for warning in done.warnings)
+    assert done._default("by_position", "").figure.kind == "runs"
+    assert done.bands("sold")["step"].tolist() == list(range(10))
+
+    assert "while all runs have a value (step 0 to 9)" in study("after_end=unknown").answer
+    assert study("after_end.sold=zero").bands("sold")["p50"].tolist() == [4] * 10 + [2] * 90
+    with pytest.raises(UserError, match="after_end: no series 'sould': did you mean sold"):
+        study("after_end.sould=zero")
+
+
+def test_curve_that_loses_little_ends_without_a_question():
+    data = run("sales", parameters={"early": 96, "seed": [0, 1]}).plot(x="step", y="sold").data
+    assert data["step"].tolist() == list(range(96))
 
 
 def test_clock_keeps_a_single_event_and_ends_with_the_log_of_its_point():
@@ -146,18 +178,21 @@ def test_clock_ends_when_the_first_run_has_used_up_its_steps():
 
 
 def test_final_collection_between_the_regular_ones_is_no_dip():
-    done = run("Sparse", parameters={"end": [8, 21], "seed": [0, 1]}, steps=30)
+    done = run("Sparse", parameters={"end": [8, 21], "seed": [0, 1]}, steps=30, after_end="last")
     data = done.plot(x="step", y="done", color="end").data
-    expected = (
-        np.minimum(data["step"] + 1, data["f0"]) + np.minimum(data["step"] + 1, data["f0"] + 6)
-    ) / 2
+    expected = (np.minimum(data["step"], data["f0"]) + np.minimum(data["step"], data["f0"] + 6)) / 2
     assert data["mean"].tolist() == expected.tolist()
-    assert data.query("f0 == 21")["step"].tolist() == [4, 9, 14, 19, 24, 26]
+    assert data.query("f0 == 21")["step"].tolist() == [5, 10, 15, 20, 25, 27]
 
 
 def test_run_that_stops_between_collections_keeps_its_result():
     done = quorumlab.run(
-        *QUICK, "experiment.seeds=[0,1,3]", model="rare.py:Rare", steps=20, quiet=True
+        *QUICK,
+        "experiment.seeds=[0,1,3]",
+        model="rare.py:Rare",
+        steps=20,
+        after_end="last",
+        quiet=True,
     )
     data = done.plot(x="step", y="done").data
     expected = [np.minimum(n_steps, [3, 7, 15]).mean() for n_steps in (5, 10, 15)]

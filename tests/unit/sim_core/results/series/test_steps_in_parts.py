@@ -14,6 +14,7 @@ from quorumlab.sim_core.results.series import steps_file
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.curves import curves_of_points
 from quorumlab.sim_core.results.series.steps_file import read_steps, write_steps
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from tests.support.commands.inline import run_inline
 from tests.support.own_models.scripted_model import install, scripted
 from tests.support.statistics.run_records import record
@@ -24,9 +25,11 @@ def frame(run, **series):
     return table.assign(run_id=run.run_id, label=run.label)
 
 
-def curves(series, name="y", **changes):
+def curves(series, name="y", after_end=None, **changes):
     """Return the curve of each label, given its runs, which are read one at a time."""
     changes = {"horizon": 4, "steps": 4} | changes
+    if after_end:
+        changes["meanings"] = Meanings(after_end=after_end)
     runs = [
         (record(label, n, {}, **changes), values)
         for label, own in series.items()
@@ -35,7 +38,7 @@ def curves(series, name="y", **changes):
     tables = [frame(run, **{name: values}) for run, values in runs]
     aligned = AlignedRuns(lambda _: tables, [run for run, _ in runs], [name])
     found = {label: own[name] for label, own in curves_of_points(aligned)}
-    is_carried = name in aligned.is_carried
+    is_carried = name in aligned.extended
     return {
         label: SimpleNamespace(**own.curve._asdict(), steps=own.steps, is_carried=is_carried)
         for label, own in found.items()
@@ -46,28 +49,45 @@ def test_running_sums_agree_with_numpy_even_if_the_spread_is_tiny():
     values = 1e9 + np.random.default_rng(0).normal(size=(30, 4))
     values[::3, 1] = nan
     found = curves({"a": values})["a"]
-    assert found.n.tolist() == [30, 20, 30, 30]
-    assert found.mean == pytest.approx(np.nanmean(values, axis=0), rel=1e-15)
-    assert found.sd == pytest.approx(np.nanstd(values, axis=0, ddof=1), rel=1e-9)
+    assert found.n.tolist() == [30, 0, 30, 30]
+    assert found.mean == pytest.approx(np.mean(values, axis=0), rel=1e-15, nan_ok=True)
+    assert found.sd == pytest.approx(np.std(values, axis=0, ddof=1), rel=1e-9, nan_ok=True)
     assert curves({"a": [[0.1] * 4] * 7})["a"].sd.tolist() == [0] * 4
 
 
 def test_final_value_stands_in_where_the_point_has_a_value():
-    found = curves({"a": [[1], [2, 4, nan, 4]], "b": [[0, 1, nan, 1]]})
+    found = curves({"a": [[1], [2, 4, nan, 4]], "b": [[0, 1, nan, 1]]}, after_end="last")
     assert (found["a"].steps.tolist(), found["a"].mean.tolist()) == ([0, 1, 3], [1.5, 2.5, 2.5])
     assert (found["a"].is_carried, found["a"].are_events, found["b"].are_events) == (
         (True, False, True)
     )
 
 
+@pytest.mark.parametrize("horizon", [1, 4], ids=["lists", "steps"])
+@pytest.mark.parametrize(
+    ("after_end", "short", "means"),
+    [
+        ("last", [1, 2], [2, 3, 4, 5]),
+        ({"y": "zero"}, [1, 2], [2, 3, 3, 4]),
+        ("unknown", [1, 0], [2, 2, nan, nan]),
+        ({"other": "last"}, [1, 2], [2, 3, nan, nan]),
+        (None, [1, 0], [2, 2, 3, 4]),
+    ],
+)
+def test_mean_after_the_end_of_a_run(horizon, after_end, short, means):
+    found = curves({"a": [short, [3, 4, 6, 8]]}, after_end=after_end, horizon=horizon)["a"]
+    assert found.mean == pytest.approx(means, nan_ok=True)
+
+
 def test_gap_in_a_run_that_goes_on_stays_a_gap():
-    found = curves({"a": [[1, nan, nan, nan], [3, 3, inf, 3]]}, details={"length": 4})["a"]
-    assert (found.n.tolist(), found.is_carried) == ([2, 1, 1, 1], False)
+    runs = {"a": [[1, nan, nan, nan], [3, 3, inf, 3]]}
+    found = curves(runs, after_end="last", details={"length": 4})["a"]
+    assert (found.n.tolist(), found.is_carried) == ([2, 0, 0, 0], False)
 
 
 def test_counts_add_up():
     found = curves({"a": [[1, nan, 2, 3], [3, 1, 0, 1]]}, "true_confirmations")["a"]
-    assert found.mean.tolist() == [2, 4, 3.5, 5.5]
+    assert found.mean == pytest.approx([2, nan, 3.5, 5.5], nan_ok=True)
 
 
 def test_table_has_the_series_that_only_later_runs_report(tmp_path, monkeypatch):
