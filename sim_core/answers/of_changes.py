@@ -61,7 +61,7 @@ LEADING = "leading changes"
 """The key in `analyses` for the comparisons of the answer's leading metric."""
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
 NOT_RULED_OUT = "Too few replicates to rule out a change"
-OTHER_UNITS = "Not compared, because their declared unit has changed"
+OTHER_UNITS = "Not compared, because their unit has changed"
 UNSETTLED = (Verdict.UNTESTED, Verdict.INCOMPLETE, Verdict.UNDEFINED)
 """The verdicts without a finding that always get a statement."""
 Runs = Sequence[RunRecord]
@@ -184,12 +184,14 @@ def _of_others(regression: Regression, ranked: Sequence[str], runs: Runs) -> Ite
 
 def _other_curves(regression: Regression, before: Runs, after: Runs) -> list[str]:
     """Return the series that end as before, but have a different peak or mean."""
-    old_courses = {(run.label, run.pairing, run.horizon): run.courses for run in before}
+    old_courses = {
+        (run.label, run.pairing, run.horizon, run.first_step): run.courses for run in before
+    }
     names = {
         name
         for run in after
         for name, old_course in old_courses.get(
-            (regression.partners.get(run.label, ""), run.pairing, run.horizon), {}
+            (regression.partners.get(run.label, ""), run.pairing, run.horizon, run.first_step), {}
         ).items()
         if run.courses.get(name, old_course)[:2] != old_course[:2]
     }

@@ -273,4 +273,5 @@ def ranking_over_draws(column: Column) -> Ranking | None:
         cautions,
         column.alpha,
         column.is_snapshot,
+        is_partial=any(column.withheld.values()),
     )

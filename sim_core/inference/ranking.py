@@ -135,6 +135,8 @@ class Ranking:
     alpha: float
     is_snapshot: bool
     """See `Column.is_snapshot`."""
+    is_partial: bool = False
+    """Whether points are left out because their runs give no mean."""
 
     @property
     def best(self) -> list[str]:
@@ -188,6 +190,7 @@ def rank_points(
         tuple(filter(None, cautions)),
         column.alpha,
         column.is_snapshot,
+        is_partial=any(column.withheld.values()),
     )
 
 

@@ -72,9 +72,10 @@ def _lead(ranking: Ranking, names: Names) -> str:
     subject = f"{ranking.metric}{when(ranking)}"
     value = f"{mean_texts(ranking)[first.label]} {ranking.meaning.unit}".rstrip()
     ahead = [other for other in rest if sign * other.mean > sign * first.mean]
+    among = " among the points with a mean" if ranking.is_partial else ""
     if any(first.n_missing or not other.n_missing for other in ahead):
-        return f"{leader} leads in {subject} on the seeds that the points share"
-    among = " among the points with all values" if ahead else ""
+        return f"{leader} leads in {subject}{among} on the seeds that the points share"
+    among = " among the points with all values" if ahead else among
     verb = "shares" if any(other.mean == first.mean for other in rest) else "has"
     mean = "mean of" if "(" in ranking.metric else "mean"
     return f"{leader} {verb} the {superlative} {mean} {subject} ({value}){among}"

@@ -176,7 +176,7 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
         words.append(f"observations per point: {' to '.join(f'{end:,}' for end in ends)}")
     n_lacking = cells["label"].nunique() - len(with_values)
     if n_lacking:
-        words.append(f"points with missing values, left out: {n_lacking:,}")
+        words.append(f"points omitted for runs without a value: {n_lacking:,}")
     return runs, words, extra_notes
 
 

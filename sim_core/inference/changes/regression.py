@@ -31,6 +31,7 @@ from quorumlab.sim_core.inference.findings import FEW_POINTS
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare_pairs
 from quorumlab.sim_core.inference.verdicts import Verdict
+from quorumlab.sim_core.ledger.earlier.numbering import NUMBERINGS, renumbered
 from quorumlab.sim_core.results.means.measurements import is_measured
 from quorumlab.sim_core.results.means.survivors import points_with_mean
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
@@ -93,7 +94,7 @@ class Regression:
     moved: frozenset[tuple[str, str]] = frozenset()
     """The points and metrics, compared or not, in which some run's value or seed has changed."""
     other_units: Mapping[str, tuple[str, str]] = field(default_factory=dict)
-    """The old and the new unit of each metric whose declared unit has changed.
+    """The old and the new unit of each metric whose declared unit or numbering of steps has changed.
 
     The metric's values may or may not have changed with the unit.
     """
@@ -194,6 +195,10 @@ def compare_versions(
     other_units = {
         name: (was, now) for name, (was, now) in units.items() if was and now and was != now
     }
+    earlier = [before, *(each.runs for own in (older or {}).values() for each in own.values())]
+    examples = [next((run for run in runs if run.metrics), None) for runs in (*earlier, after)]
+    numberings = [(run.meanings, run.details) for run in examples if run]
+    other_units |= dict.fromkeys(renumbered(known, numberings), NUMBERINGS)
     question = Question(
         metrics=tuple(
             metric

@@ -1,4 +1,4 @@
-"""No summary gives the mean of a point's survivors, or a mean that leaves out infinite runs."""
+"""No summary gives the mean of a point's survivors, or one that leaves out missing or infinite runs."""
 
 import json
 import math
@@ -65,3 +65,42 @@ def test_summary_file_and_mlflow_have_no_such_means(results):
         key: value for key, value in logged[-1].items() if "wait" in key or "queue" in key
     }
     assert all(map(math.isnan, of_survivors.values())), of_survivors
+
+
+DELAYS = """
+def simulate(load=1, seed=0):
+    delay = load * (1 + seed)
+    return {"delay": delay} if delay < 15 else {"other": 1}
+"""
+MEANS = {
+    "delay": [3.5, 7, math.nan],
+    "fill(delay, 0)": [3.5, 7, (3 + 6 + 9 + 12) / 6],
+    "observed(delay)": [3.5, 7, (3 + 6 + 9 + 12) / 4],
+}
+
+
+def test_all_outputs_give_a_mean_of_some_runs_only_if_it_is_asked_for(tmp_path_factory):
+    outcomes = dict(zip(["plain", "filled", "seen"], MEANS, strict=True))
+    with shared_project(tmp_path_factory, {"delays.py": DELAYS}):
+        results = quorumlab.run(
+            "output.plots=false",
+            f"experiment.seeds={list(SEEDS)}".replace(" ", ""),
+            model="delays.py:simulate",
+            parameters={"load": [1, 2, 3]},
+            outcomes=outcomes,
+            quiet=True,
+        )
+        points = json.loads((results.folder / "summary.json").read_text())["points"]
+        client = MlflowClient(f"sqlite:///{results.folder.parents[1] / 'mlflow.db'}")
+        logged = [client.get_run(point["mlflow_run_id"]).data.metrics for point in points]
+        for name, formula in outcomes.items():
+            for means in (
+                results.means[name].tolist(),
+                [point["metrics"][name]["mean"] or math.nan for point in points],
+                [metrics.get(f"Outcome/{name}", math.nan) for metrics in logged],
+            ):
+                assert means == pytest.approx(MEANS[formula], nan_ok=True)
+        (warning,) = [each for each in results.warnings if "no mean" in each]
+        assert warning.startswith("plain has no mean at 1 point, where 2 of 6 runs have no value")
+        assert "fill(plain, 0) to count them as 0, or observed(plain)" in warning
+        assert results.answer.count("observed(plain)") == 1

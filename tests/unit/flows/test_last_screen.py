@@ -53,7 +53,7 @@ def test_sentence_with_a_caution_stays():
         lacking = {"cost": None} if (seed, tills, speed) == (0, 1, 1) else {}
         return shop(seed, tills, speed) | lacking
 
-    assert "1 of 45 runs has no finite value" in " ".join(
+    assert "Caution: it has no mean at speed 1, tills 1" in " ".join(
         " ".join(lines_of(findings_of(model))).split()
     )
 

@@ -3,7 +3,6 @@
 import html
 import io
 import random
-import re
 from dataclasses import replace
 
 import numpy as np
@@ -76,7 +75,7 @@ def test_no_two_statements_contradict_each_other_or_the_stored_runs(first):
     for seed in range(first, first + 100):
         runs, labels, question, stored = random_experiment(seed)
         report = compare(runs, labels, question)
-        texts, means = answer_of(report).texts, {x: np.nanmean(row) for x, row in stored.items()}
+        texts, means = answer_of(report).texts, {x: np.mean(row) for x, row in stored.items()}
         assert len(set(texts)) == len(texts), seed
         verdicts = {c.point: c for c in report.verdicts.comparisons if c.metric == "x"}
         for point, c in verdicts.items():
@@ -96,8 +95,9 @@ def test_no_two_statements_contradict_each_other_or_the_stored_runs(first):
 
 def expect_consistent(ranking, verdicts, baseline, means, seed):
     leader, sentence = ranking.best[0], ranking_sentence(ranking)
-    if re.search(r"the lowest mean x \([^)]+\)(?! among)", sentence):
-        assert means[leader] == pytest.approx(min(means.values())), seed
+    assert ("among the points with a mean" in sentence) == np.isnan([*means.values()]).any(), seed
+    if "the lowest mean x" in sentence:
+        assert means[leader] == pytest.approx(np.nanmin([*means.values()])), seed
     losers = {x for x, c in verdicts.items() if c.verdict == "worse"}
     losers |= {baseline} if any(c.verdict == "better" for c in verdicts.values()) else set()
     assert not losers & set(ranking.best), seed
@@ -108,6 +108,7 @@ def expect_consistent(ranking, verdicts, baseline, means, seed):
     assert sum("best" in status for status in statuses) == len(ranking.best), seed
     if is_sole and ranking.decision.ending != Ending.SELECTION:
         needed = [verdicts[leader]] if leader != baseline else verdicts.values()
+        needed = [c for c in needed if not np.isnan(means[c.point] - means[baseline])]
         assert all(c.is_finding for c in needed), seed
 
 

@@ -68,7 +68,7 @@ def test_answer_on_an_edit_gives_values_for_the_earlier_runs_too():
     after = runs_of_grid(lambda mean: [2 * mean + k % 2 for k in range(20)])
     found = compare_versions(before, after, Question(metrics=("y",)))
     text = " ".join(findings_of_changes("", found, before, after, 0.05).answer.texts)
-    assert "1 of 20 runs of (n 2, rate 2) before has no value" in text
+    assert "1 of 20 runs of (n 1, rate 1) before has no value" in text
     assert text.endswith("points that are gone: (n 1, rate 3) and (n 2, rate 3)")
 
 

@@ -44,10 +44,10 @@ def test_points_are_the_labels_that_a_claim_names(n_points, slope, tradeoff, has
 def test_reference_to_a_caution_keeps_a_label_with_a_comma():
     base = np.arange(20.0)
     other = (base * 1.1 + 100).tolist()
-    gap = [None, *other[1:]]
+    gap = [np.inf, *other[1:]]
     runs = records("a", x=base, y=base, z=base) + records("b, c", x=gap, y=other, z=gap)
     last = answer_of(compare(runs, ["a", "b, c"], Question(metrics=tuple("xyz")))).statements[-1]
-    assert last.text.endswith("(caution as above: 1 of 20 runs of b, c has no value)")
+    assert last.text.endswith("(caution as above: 1 of 20 runs of b, c has no finite value)")
 
 
 def test_terminal_marks_only_a_real_caution():

@@ -16,6 +16,7 @@ from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.figures.plotting.assembly import figure_of
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
+from quorumlab.sim_core.results.records.record import with_metrics
 from quorumlab.sim_core.results.series.spans import extreme_steps
 from quorumlab.sim_core.settings.figures import Figure
 from tests.support.statistics.sweeps import grid, runs_of
@@ -37,6 +38,11 @@ def experiment(points, fails=lambda **_: False):
 
     runs = runs_of(model, points, 6)
     return [replace(run, run_id=f"{run.label} {run.replicate}") for run in runs], pd.DataFrame(rows)
+
+
+def observed(runs):
+    """Return the runs with `observed(y)`, which reading them from a ledger would add."""
+    return with_metrics(runs, lambda run: {"observed(y)": run.metrics["y"]} if run.metrics else {})
 
 
 def chart_of(runs, steps_of=None, **fields):
@@ -64,7 +70,7 @@ def test_means_give_each_point_the_same_weight_if_runs_are_missing(kind):
     points = grid(fanout=[2, 4], churn=[0, 1], size=[1, 2])
     runs, table = experiment(points, lambda seed, size, **_: size == 1 and seed < 3)
     of_points = table.groupby(["fanout", "churn", "size"])["y"].mean()
-    chart = chart_of(runs, x="churn", y="y", color="fanout", kind=kind)
+    chart = chart_of(observed(runs), x="churn", y="observed(y)", color="fanout", kind=kind)
     assert drawn_means(chart) == approx(of_points.groupby(["fanout", "churn"]).mean())
     assert chart.title["subtitle"][0].startswith("mean over size")
 
@@ -77,6 +83,15 @@ def test_mean_that_lacks_a_point_is_left_out():
     runs, table = experiment(GOSSIP, lambda fanout, churn, **_: (fanout, churn) == (4, 2))
     expected = table[table["churn"] < 2].groupby("churn")["y"].mean()
     assert drawn_means(chart_of(runs, x="churn", y="y")) == approx(expected)
+
+
+@pytest.mark.parametrize(
+    "fields", [{}, {"estimator": "median"}, {"estimator": "sd"}, {"kind": "box"}]
+)
+def test_point_with_a_missing_run_has_no_estimate(fields):
+    runs, _ = experiment(FLOOD, lambda seed, churn, **_: (seed, churn) == (0, 2))
+    drawn = frame_of(runs, x="churn", y="y", **fields).dropna(subset="value")
+    assert drawn["churn"].tolist() == [0, 1]
 
 
 def test_factors_that_cannot_be_averaged_get_a_role():
@@ -103,7 +118,7 @@ def test_mean_is_divided_by_the_mean_of_its_control():
     means = table.groupby(["fanout", "churn"])["y"].mean().unstack()
     expected = means[[1, 2]].div(means[0], axis="index")
     slices = {"relative_to": {"churn": 0}, "where": {"churn": [1, 2]}}
-    chart = chart_of(runs, x="churn", y="y", color=["rule", "fanout"], **slices)
+    chart = chart_of(observed(runs), x="churn", y="observed(y)", color=["rule", "fanout"], **slices)
     assert drawn_means(chart) == approx(expected.to_numpy().ravel())
 
 
@@ -211,7 +226,7 @@ def test_one_outcome_over_another():
 
 
 def test_boxes_and_cumulative_curves():
-    runs, table = experiment(GOSSIP, lambda seed, **_: seed == 0)
+    runs, table = experiment(GOSSIP)
     boxes = chart_of(runs, x="fanout", y="y", kind="box").data
     expected = table.groupby("fanout")["y"].quantile([0.25, 0.5, 0.75]).unstack()
     assert boxes[["q1", "median", "q3"]].to_numpy() == pytest.approx(expected.to_numpy())

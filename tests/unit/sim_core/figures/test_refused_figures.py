@@ -21,7 +21,7 @@ REFUSALS = [
     ({"x": "a", "y": ["y", "loss"], "kind": "shares"}, "loss has a negative mean"),
     ({"x": "a", "y": "y", "kind": "heatmap", "facet": "b"}, "a heat map needs a grid of points"),
     ({"x": "b", "y": "late", "where": {"a": 1}}, "no run of these points has a value of late"),
-    ({"x": "b", "y": "late", "kind": "box"}, "a point or its control has no value of late"),
+    ({"x": "b", "y": "late", "kind": "box"}, "a point or its control have no value of late"),
     ({"x": "step", "y": "y"}, "x: step needs an experiment"),
     ({"x": "a", "y": "y +"}, "cannot read 'y +'"),
 ]  # fmt: skip

@@ -36,9 +36,7 @@ def compared(base, point):
         (SLOW, FAST, math.inf, 12, Verdict.INCOMPLETE),
         (SLOW, FAST, math.inf, 1, Verdict.INCOMPLETE),
         (FAST, SLOW, math.inf, 12, Verdict.WORSE),
-        (SLOW, FAST, None, 12, Verdict.INCOMPLETE),
-        (SLOW, FAST, None, 1, Verdict.BETTER),
-        (SLOW, SLOW, None, 2, Verdict.INCOMPLETE),
+        (SLOW, FAST, None, 1, Verdict.UNDEFINED),
         (SLOW, FAST, None, 20, Verdict.UNDEFINED),
     ],
 )
@@ -51,7 +49,7 @@ def test_missing_runs_are_named_and_withhold_a_verdict_that_they_could_turn(
 
 
 @pytest.mark.parametrize(
-    ("state", "verdict"), [("failed", Verdict.INCOMPLETE), ("planned", Verdict.BETTER)]
+    ("state", "verdict"), [("failed", Verdict.UNDEFINED), ("planned", Verdict.BETTER)]
 )
 def test_failed_runs_are_missing_but_future_ones_are_not(state, verdict):
     runs = records("a", x=SLOW) + records("b", x=FAST)
@@ -104,9 +102,9 @@ def test_stopping_rule_covers_a_rare_event():
     assert coverage("event in 10 %, `half_width: 0.05`", 5, trials=200) >= 0.9
 
 
-@pytest.mark.parametrize(("n_lost", "has_claim"), [(1, True), (2, False)])
-def test_sweep_claims_nothing_about_points_that_have_lost_a_fifth_of_their_runs(n_lost, has_claim):
-    runs = sweeps.runs_of(lambda k, a: None if k < n_lost else a * k, sweeps.grid(a=[1, 2, 3]), 10)
-    texts = answer_of(sweeps.report_of(runs)).texts
-    assert any(text.startswith("y rises with a") for text in texts) == has_claim
-    assert any("too few points" in text for text in texts) != has_claim
+def test_sweep_claims_nothing_about_a_point_that_has_lost_a_run():
+    points = sweeps.grid(a=[1, 2, 3])
+    runs = sweeps.runs_of(lambda k, a: None if (k, a) == (0, 3) else a * k, points, 10)
+    failed, claim = answer_of(sweeps.report_of(runs)).texts
+    assert failed.startswith("1 of 30 runs failed, at a 3")
+    assert claim.startswith("y rises with a (4.5 at 1 to 9 at 2)")

@@ -118,14 +118,14 @@ def test_runs_without_a_result_or_a_partner_are_left_out() -> None:
     b[1] = record("b", 1, {"f1": 0.0}, state="quarantined", error="one vote too many")
     b[2] = record("b", 2, {}, state="planned")
     report = report_of(a, b, metrics=("f1",))
-    assert report.verdicts.comparisons[0].found.n == 3
+    assert report.verdicts.comparisons[0].verdict == Verdict.UNDEFINED
     assert [gap.point for gap in report.verdicts.left_out] == list("abbba")
     assert [gap.n for gap in report.verdicts.left_out] == [1, 1, 1, 1, 2]
     assert why_left_out(report.verdicts.left_out[0]) == "failed: out of time"
 
 
-def test_undefined_values_are_left_out_pair_by_pair() -> None:
-    found = compared([0.9, None, 0.8, 0.7], [0.9, 0.8, float("nan"), 0.75], "auroc")
+def test_observed_values_are_compared_pair_by_pair() -> None:
+    found = compared([0.9, None, 0.8, 0.7], [0.9, 0.8, float("nan"), 0.75], "observed(auroc)")
     assert (found.found.n, found.n_undefined) == (2, 2)
     nowhere = compared([None, None], [0.9, 0.8], "auroc")
     assert (nowhere.verdict, nowhere.p_adjusted) == (Verdict.UNDEFINED, None)

@@ -52,7 +52,9 @@ def test_survivors_do_not_win():
             "slow": slow,
         }
     )
-    assert found.best == ["safe", "crash"]
+    assert found.best == ["safe"]
+    assert "among the points with a mean" in ranking_sentence(found)
+    assert "5 of 10 runs of crash have no value" in ranking_sentence(found)
     assert "5 of 10 runs of jam have no finite value" in ranking_sentence(found)
 
 

@@ -317,17 +317,3 @@ def test_skewed_points_that_lie_apart_by_chance_get_no_finding():
     rng = np.random.default_rng(1)
     sweeps = (runs_of(lambda _, a: rng.lognormal(0, 1.5), grid(a=range(30)), 4) for _ in range(20))
     assert sum(bool(findings(runs)) for runs in sweeps) <= 2
-
-
-@pytest.mark.parametrize("slope", [0, 2])
-def test_sampled_points_that_lack_the_dear_seeds_are_not_called_cheaper(slope):
-    rng = np.random.default_rng(1)
-    points = [{"a": a, "b": b} for a, b in rng.random((60, 2)).tolist()]
-
-    def model(k, a, b):
-        is_lacking = k > 11 - 9 * a or rng.random() < 0.1
-        return {"y": None if is_lacking else 10 * k + slope * a + 30 * b + rng.normal(0, 0.1)}
-
-    found = report_of(runs_of(model, points, 12), is_sampled=True).sweep.effects
-    shapes = {each.factors: each.shape for each in found if each.metric == "y" and each.is_shown}
-    assert shapes == {("b",): "rises"}

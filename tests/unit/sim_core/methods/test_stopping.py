@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from pydantic import ValidationError
 
-from quorumlab.sim_core.methods.until.stopping import counts_so_far
+from quorumlab.sim_core.methods.until.stopping import counts_so_far, stops_of
 from quorumlab.sim_core.results.means.intervals import interval
 from quorumlab.sim_core.settings.design import UntilConfig
 from tests.support.statistics.run_records import record
@@ -50,9 +50,13 @@ def test_rule_is_checked_after_whole_steps_until_the_maximum():
     assert stopping_count(narrow_from_4) == 6, "checked after 3 and 6, not after 4"
 
 
-def test_undefined_values_are_never_precise():
-    undefined = [record("a", r, {"f1": None}) for r in range(9)]
-    assert counts_so_far(undefined, 1, F1, BATCH) == [9]
+@pytest.mark.parametrize(("name", "n_replicates"), [("f1", 3), ("observed(f1)", 6)])
+def test_point_without_a_mean_gets_no_more_replicates_and_is_not_precise(name, n_replicates):
+    until = UntilConfig(metrics=(name,), half_width=0.1, maximum=9)
+    values = [None, 0.45, 0.55, 0.5, 0.5, 0.5][:n_replicates]
+    runs = [record("a", r, {name: value, "other": 1.0}) for r, value in enumerate(values)]
+    assert counts_so_far(runs, 1, until, BATCH) == [n_replicates]
+    assert stops_of(runs, ["a"], until, BATCH)["a"].reached == (name != "f1")
 
 
 def test_every_metric_has_to_be_narrow():

@@ -141,5 +141,4 @@ def test_point_that_has_lost_a_run_has_no_mean():
     ]
     first, second, third = point_intervals(runs, ["a", "b", "c"])
     assert (first["f1"].n, first["f1"].mean, first["mcc"].n) == (1, None, 0)
-    assert point_intervals(runs, "ab", of_survivors=True)[0]["f1"].mean == 0.5
     assert (second["f1"].mean, second["mcc"].mean, third["f1"].n) == (0.9, 0.2, 0)

@@ -67,11 +67,11 @@ def expect(row, figures):
         (f"mlflow_runs.csv {KEYS}", CLEAN, "left out: 1 FAILED run"),
         (
             f"mlflow_killed.csv {KEYS}",
-            CLEAN,
-            "left out: 1 KILLED run.*Caution: 1 of 7 runs of adam",
+            {"difference": None, "verdict": "undefined"},
+            "left out: 1 KILLED run.*cannot be compared: 1 of 7 runs of adam",
         ),
         (
-            "error_cell.csv --metric accuracy",
+            "error_cell.csv --metric 'observed(accuracy)'",
             {"n": 5, "difference": 0.0198, "p": 6.853e-05},
             "accuracy has no value in data row 1",
         ),
@@ -85,7 +85,7 @@ def expect(row, figures):
         ),
         (
             "survivors.csv --metric minutes:lower",
-            {"n": 4, "difference": -6.1233, "p": 0.0017635, "verdict": "too many missing runs"},
+            {"difference": None, "p": None, "verdict": "undefined"},
             "6 of 10 runs of risky have no (finite )?value, and 0 of 10 of safe",
         ),
         ("no_event.csv", OPEN | {"ci_high": 0.522}, "a chance above 52 %"),
