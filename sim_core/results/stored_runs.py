@@ -18,6 +18,7 @@ from itertools import chain
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.ledger.earlier.releases import EARLIER_RELEASE, is_before_0_8
+from quorumlab.sim_core.ledger.earlier.results import EarlierNotes, event_log, has_earlier_results
 from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -38,15 +39,17 @@ from quorumlab.sim_core.results.records.record import (
     RunRecord,
     Stored,
     Timing,
+    metric_names,
     plural_of,
 )
 from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
-from quorumlab.sim_core.results.series.stored_series import with_courses
+from quorumlab.sim_core.results.series.stored_series import series_of, with_courses
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.records.stored import TABLES
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.design import ComparisonConfig
 from quorumlab.sim_core.settings.experiment import validated
@@ -145,6 +148,8 @@ def run_records(
         counts = ledger.row_counts({row.id: row.timed_steps for row in part})
         records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
     has_rows = _is_set(experiment, WITHIN)
+    if has_earlier_results(experiment.config):
+        records = _with_todays_notes(ledger, records, has_within=has_rows)
     records = with_all_states(with_lists_read(records, advises=not (defined or has_rows)))
     if has_rows:
         from quorumlab.sim_core.results.tables.rows import as_rows  # imports pandas
@@ -170,6 +175,30 @@ def run_records(
         records = with_named_outcomes(ledger, records, late)
         records = with_expressions(ledger, records, on_cost)
     return _with_infinities(records)
+
+
+def _with_todays_notes(
+    ledger: Ledger, records: list[RunRecord], *, has_within: bool
+) -> list[RunRecord]:
+    """Return runs of a release up to 0.9.0 as `ledger/earlier/results.py` describes them."""
+    known = metric_names(records)
+    calls = [run for run in records if run.horizon == 1 and run.metrics]
+    longest = [max(calls, key=lambda run: run.stored.ledger_rows)] if calls else []
+    log = [
+        group
+        for run, series in series_of(ledger, longest)
+        for group in event_log({name: series[name] for name in run.metrics if name in series})
+    ]
+    completed, columns = records, dict[str, list[str]]()
+    if any(run.details.get(TABLES) for run in records):
+        from quorumlab.sim_core.results.tables.lookups import with_all_cells  # imports pandas
+
+        completed, columns = with_all_cells(ledger.workspace, records)
+    notes = EarlierNotes([run.details for run in records], known, columns if calls else {}, log)
+    return [
+        replace(run, details=notes.of(run.details, run.metrics, has_within=has_within))
+        for run in completed
+    ]
 
 
 def _is_set(experiment: Experiment, key: str) -> bool:

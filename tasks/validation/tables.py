@@ -14,6 +14,7 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
 
+from quorumlab.sim_core.ledger.earlier.results import empty_containers
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.series import read_series
@@ -21,7 +22,7 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.records.checks import check_file
-from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, fingerprints
+from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS, descriptions, fingerprints
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.names import under_own_names
@@ -47,7 +48,10 @@ def table_names(runs: Sequence[RunRow]) -> list[str]:
             {
                 name
                 for run in runs
-                for name in (*descriptions(run.details), *run.details.get(EMPTY, ()))
+                for name in (
+                    *descriptions(run.details),
+                    *(each or "result" for each in empty_containers(run.details)),
+                )
             }
         ),
     ]

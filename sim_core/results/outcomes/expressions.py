@@ -36,6 +36,7 @@ from quorumlab.sim_core.results.series.stored_series import (
     series_of,
     stored_series,
 )
+from quorumlab.sim_core.results.tables.containers import check_labels, may_be_of_tables
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.records.stored import descriptions, is_in_empty, list_groups
 from quorumlab.sim_core.runs.steps.series import Series
@@ -118,7 +119,7 @@ def _with_plain_expressions(
     }
     lengths = [text for text in wanted if text in (LENGTH, RUN_LENGTH)]
     rest = [text for text in wanted if text not in (*expressions, *lengths)]
-    if rest and any(descriptions(record.details) for record in ended):
+    if may_be_of_tables(ended, rest):
         from quorumlab.sim_core.results.tables.table_metrics import TableMetrics  # imports pandas
 
         records = TableMetrics(ledger.workspace, records).added(rest)
@@ -275,6 +276,7 @@ def expect_named(
         )
     known = metric_names(records) if names else []
     for name in names:
+        check_labels(records, name, key)
         table_expression = _of_tables(ledger, records, name)
         if table_expression:
             from quorumlab.sim_core.results.tables.table_metrics import (

@@ -11,7 +11,7 @@ from itertools import takewhile
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.records.stored import descriptions, is_in_empty
+from quorumlab.sim_core.runs.records.stored import descriptions, is_in_empty, list_groups
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 
 REPEATED_LABEL = "repeated-label"
@@ -20,7 +20,10 @@ DICTIONARY_COLUMN = re.compile(r"\.(key|value)\b")
 
 
 def dictionary_keys(run: RunRecord, name: str) -> list[str]:
-    """Return the keys of a run's dictionary, which is stored as the metrics `NAME.KEY`."""
+    """Return the keys of a run's dictionary of numbers, which is stored as the metrics `NAME.KEY`."""
+    series = (each for group in list_groups(run.details) for each in group.series)
+    if any(each.startswith(f"{name}.") for each in series):
+        return []
     # Derived metrics, such as the zeros for the keys of other runs, come after the resources.
     reported = takewhile(lambda metric: metric not in RESOURCES, run.metrics)
     return [each.removeprefix(f"{name}.") for each in reported if each.startswith(f"{name}.")]

@@ -10,21 +10,25 @@ values. The table's name may be left out if the table is the whole result.
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
 
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_interface.simulation import Metrics
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names, with_metrics
 from quorumlab.sim_core.results.records.state_counts import COUNTERS
 from quorumlab.sim_core.results.records.units import cell_in
 from quorumlab.sim_core.results.tables.containers import REPEATED_LABEL
-from quorumlab.sim_core.results.tables.run_tables import WHOLE_RESULT, Part, RunTables
+from quorumlab.sim_core.results.tables.run_tables import WHOLE_RESULT, Part, RunTables, table_names
 from quorumlab.sim_core.runs.records.schemas import is_number
-from quorumlab.sim_core.runs.records.stored import list_groups
+from quorumlab.sim_core.runs.records.stored import descriptions, list_groups
 from quorumlab.sim_core.settings.metrics.expressions import in_group
 from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.text.doubts import Doubt
@@ -63,7 +67,7 @@ def is_counter(run: RunRecord, table: str) -> bool:
 def look_up(tables: RunTables, names: Sequence[str]) -> tuple[dict[int, Metrics], list[Doubt]]:
     """Return the cells by the `number` of the run, and a warning for each label that a run repeats.
 
-    A name is left out if no run has its label, unless the table is a `Counter` with a name.
+    A name is left out if no run has its label, unless that is a number and the table a named `Counter`.
     """
     parts = {part.stored.schema: part for part in tables.parts if not part.is_from_metrics}
     queries = defaultdict(list)
@@ -92,16 +96,36 @@ def look_up(tables: RunTables, names: Sequence[str]) -> tuple[dict[int, Metrics]
     for run in (*(part.run for part in tables.parts), *tables.empty, *tables.lacking):
         is_zero = is_counter(run, tables.name)
         for name in asked:
-            if name in found or (is_zero and _is_key(tables, name)):
+            if name in found or (
+                is_zero and re.fullmatch(rf"{re.escape(tables.name)}\.-?[\d.]+", name)
+            ):
                 values[run.number].setdefault(name, 0.0 if is_zero else None)
     return values, list(repeated.values())
 
 
-def _is_key(tables: RunTables, name: str) -> bool:
-    """Return whether a name can only be a key of a `Counter`, and no column, formula or setting."""
-    table, _, key = name.rpartition(f"{tables.name}.")
-    is_plain = key != name and not table and key.replace(".", "").replace("_", "").isalnum()
-    return is_plain and key.partition(".")[0] not in tables.schema.names
+def with_all_cells(
+    workspace: Path, records: list[RunRecord]
+) -> tuple[list[RunRecord], dict[str, list[str]]]:
+    """Return the runs with the cells that other runs have as metrics, and each table's numeric columns."""
+    finished = [run for run in records if run.metrics]
+    uneven = [
+        name for name in metric_names(finished) if any(name not in r.metrics for r in finished)
+    ]
+    cells = defaultdict[int, Metrics](dict)
+    columns = {}
+    for name in table_names(finished):
+        with suppress(UserError):  # a lost file is reported to those who ask for its table
+            having = [run for run in finished if name in descriptions(run.details)]
+            tables = RunTables(workspace, having, name)
+            if not tables.has_steps:
+                columns[name] = [each.name for each in tables.schema if is_number(each.type)][1:]
+                for number, own in look_up(tables, uneven)[0].items():
+                    cells[number] |= {key: cell for key, cell in own.items() if cell is not None}
+
+    def lacking(run: RunRecord) -> Metrics:
+        return {name: cell for name, cell in cells[run.number].items() if name not in run.metrics}
+
+    return with_metrics(records, lacking), columns
 
 
 def _queries(tables: RunTables, part: Part, names: Sequence[str]) -> Iterator[tuple[str, str, str]]:

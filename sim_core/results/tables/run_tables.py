@@ -21,7 +21,7 @@ from quorumlab.sim_core.results.tables.joined import FEWEST_JOINED, JoinedCopies
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.checks import check_file
-from quorumlab.sim_core.runs.records.schemas import common_schema, conformed, is_number
+from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
 from quorumlab.sim_core.runs.records.stored import (
     FINAL_AGENTS,
     Description,
@@ -151,12 +151,6 @@ class RunTables:
     def columns_of(self, part: Part) -> list[str]:
         """Return the columns that a run's file has."""
         return list(self._schemas[part.stored.schema].names)
-
-    def strings_and_numbers(self) -> tuple[list[str], list[str]]:
-        """Return the model's columns of these two kinds."""
-        own = list(self.schema)[1:]
-        strings = [each.name for each in own if pa.types.is_string(each.type)]
-        return strings, [each.name for each in own if is_number(each.type)]
 
     def is_common(self, part: Part) -> bool:
         """Return whether a run's file has the common schema of all runs."""

@@ -42,7 +42,6 @@ from quorumlab.sim_core.settings.metrics.names import PREFIX
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 SUMMARY = re.compile(rf"(.+)\.(mean|min|max|median|sum|std|count|{PERCENTILE})", re.DOTALL)
-KEY = re.compile(r"\w+(\.\w+)+")
 KEYS = ("replicate", "step", "agent", "agent_type")
 TOTALS = ("count", "sum")
 """The functions that are 0 without rows."""
@@ -181,7 +180,10 @@ class TableMetrics:
         return None
 
     def _place_of(self, name: str) -> tuple[RunTables, str, tuple[tuple[str, str], ...]] | None:
-        """Find `TABLE.COLUMN`, a column of `agents` or of one other table, or `TYPE.COLUMN`."""
+        """Find `TABLE.COLUMN`, a column of `agents` or of one other table, or `TYPE.COLUMN`.
+
+        A table's own name stands for its column `value`. A dictionary has `NAME.key` and `NAME.value`.
+        """
         for prefix, table in self._tables.items():
             if name.startswith(f"{prefix}."):
                 column = _column(table, name[len(prefix) + 1 :])
@@ -205,6 +207,8 @@ class TableMetrics:
         agents = self._tables.get("agents")
         if agents and _column(agents, attribute) and kind in self._values(agents, "agent_type"):
             return agents, _column(agents, attribute), (("agent_type", kind),)
+        if name in self._tables and _column(self._tables[name], "value"):
+            return self._tables[name], "value", ()
         dictionary, _, column = name.rpartition(".")
         if column in ("key", "value") and dictionary not in (*self._tables, *self._dictionaries):
             with suppress(UserError):  # no run has such a dictionary
@@ -374,16 +378,23 @@ class TableMetrics:
     def _of_empty(self, name: str) -> dict[int, float | None]:
         """Return each run's value of a query on a container that is empty in all of them."""
         _, function, _ = self._split(name)
-        queried = function.series if function else name.rpartition(".")[0]
+        queried = function.series if function else name
         runs = [run for run in whole_runs(self._records) if run.state == State.FINISHED]
-        is_query = function or (KEY.fullmatch(name) and not name.startswith("parameters."))
-        if not (is_query and all(is_in_empty(run.details, queried) for run in runs)):
+        if not all(is_in_empty(r.details, queried) and _may_be_result(r, queried) for r in runs):
             return {}
-        is_total = function and function.function in TOTALS
+        is_total = function is not None and function.function in TOTALS
         return {
-            run.number: 0.0 if is_total or (not function and is_counter(run, queried)) else None
+            run.number: 0.0 if is_total or is_counter(run, name.rpartition(".")[0]) else None
             for run in runs
         }
+
+
+def _may_be_result(run: RunRecord, name: str) -> bool:
+    """Return whether a name is neither a formula, a setting nor a list, even if the whole result is empty."""
+    settings = (*run.config, *run.config.get("parameters", ()))
+    is_in_named = any(f"{name}.".startswith(f"{each}.") for each in run.details["empty"])
+    is_free = is_in_named or name.partition(".")[0] not in settings
+    return is_free and bool(re.fullmatch(r"[\w.]+", name)) and name not in run.meanings.lists
 
 
 def _has_items(table: RunTables, kind: pa.DataType) -> bool:
@@ -434,14 +445,15 @@ def _values(metric: TableMetric, rows: pa.Table, ends: Any) -> list[float | None
     """Return the metric of each run of consecutive rows, given the row after the last of each."""
     function = metric.function
     column = rows[function.series]
-    row_of = np.arange(len(rows))
+    groups = {name: rows[name] for name, _ in metric.where}
     if _has_items(metric.table, column.type):
-        row_of = pc.list_parent_indices(column).to_numpy()
-        column = pc.list_flatten(column)
+        row_of_item = pc.list_parent_indices(column).to_numpy()
+        groups = {name: rows[name].take(row_of_item) for name, _ in metric.where}
+        column, ends = pc.list_flatten(column), row_of_item.searchsorted(ends)
     is_in = ~column.is_null(nan_is_null=True).to_numpy()
     for name, value in metric.where:
-        is_in &= (labels_in(rows[name]) == value)[row_of]
-    bounds = pairwise([0, *row_of[is_in].searchsorted(ends).tolist()])
+        is_in &= labels_in(groups[name]) == value
+    bounds = pairwise([0, *np.flatnonzero(is_in).searchsorted(ends).tolist()])
     if function.function == "count":
         return [float(end - start) for start, end in bounds]
     numbers = column.cast(pa.float64(), safe=False).to_numpy()[is_in]

@@ -17,22 +17,11 @@ ARRAYS = "arrays"
 """The key of the arrays in a run's details, and their folder among its files."""
 LISTS = "list_groups"
 """The key of the `ListGroup`s in a run's details."""
-EMPTY = "empty_tables"
-"""The key under which the details name the tables without columns. These have no file."""
-EMPTY_LISTS = "empty_lists"
-"""The key of the series without an item, and of the dictionaries that give one for a missing key."""
-EMPTY_DICTIONARIES = "empty_dictionaries"
-KEYS = "dictionary_keys"
-"""The key of the small dictionaries' keys that are neither numbers nor strings."""
 TABLE_COLUMNS = "table_columns"
 """The key of the columns of a stepped model's data frames that have had several rows.
 
 A frame with one row gives metrics. If it grows in any run, they are dropped in all, in favour of its table.
 """
-SMALL = "small_dictionaries"
-"""The key under which a run that has been read names, for a table that it lacks, the metrics in its place."""
-IN_TABLES = "series_in_tables"
-"""The key under which a run that has been read names the table and column of each series that it lacks."""
 LAST_COLLECTED = "last_collected"
 """The key of the values that a model last collected, if its results were read some steps later."""
 FINAL_AGENTS = "final_agents"
@@ -107,15 +96,6 @@ def descriptions(details: Mapping[str, Any]) -> dict[str, Description]:
     }
 
 
-def is_in_empty_list(details: Mapping[str, Any], series: str) -> bool:
-    """Return whether a series that a run lacks would be part of one of its empty lists.
-
-    >>> [is_in_empty_list({EMPTY_LISTS: ["claims"]}, name) for name in ("claims.cost", "cost")]
-    [True, False]
-    """
-    return any(not name or series.startswith(f"{name}.") for name in details.get(EMPTY_LISTS, ()))
-
-
 def is_in_empty(details: Mapping[str, Any], name: str) -> bool:
     """Return whether a name is that of an empty container of a run, or would be part of one.
 
@@ -123,7 +103,7 @@ def is_in_empty(details: Mapping[str, Any], name: str) -> bool:
     [True, True, False]
     """
     name = own_name(name)
-    empty = (*details.get("empty", ()), *details.get(EMPTY_LISTS, ()))
+    empty = details.get("empty", ())
     return any(not each or f"{name}.".startswith(f"{each}.") for each in empty)
 
 

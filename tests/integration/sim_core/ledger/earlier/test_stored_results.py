@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import quorumlab
 from quorumlab.sim_core.settings import ExecutorConfig
 from tests.integration.sim_core.ledger.earlier.reading import read_results
 from tests.integration.sim_core.ledger.earlier.results_project import QUERIES, RESUMED
@@ -15,6 +16,8 @@ from tests.support.commands.inline import call
 
 RELEASE = "120ee20f"
 FINISHED = [name for name in QUERIES if name not in RESUMED]
+COMPLETED = ("claims.flood", "claims.theft")
+"""0.9.0 gave no value for these labels in the runs that repeat another label."""
 
 
 @pytest.fixture
@@ -30,7 +33,8 @@ def rounded(values):
 def assert_whole(name, query, expected):
     """Further columns are welcome."""
     found = read_results(name, **query)
-    for part, columns in expected.items():
+    for part, stored_columns in expected.items():
+        columns = {key: values for key, values in stored_columns.items() if key not in COMPLETED}
         assert rounded({key: found[part].get(key) for key in columns}) == rounded(columns), (
             name,
             part,
@@ -40,6 +44,11 @@ def assert_whole(name, query, expected):
 def test_every_form_of_result_has_the_numbers_of_the_release(stored):
     for name, query in QUERIES.items():
         assert_whole(name, query, stored.expected["stored"][name])
+    insurer = quorumlab.load("insurer")
+    runs, claims = insurer.runs.set_index("run_id"), insurer.table("claims")
+    for name in COMPLETED:
+        rows = claims[claims["kind"] == name.removeprefix("claims.")]
+        assert runs[name].dropna().to_dict() == rows.set_index("run_id")["cost"].to_dict()
     assert "ledger verified" in stored.call("verify")
 
 
