@@ -81,11 +81,6 @@ class Traits:
     """Whether the default replicates may be left out if the model draws no random numbers."""
     n_trial_runs: int = 0
     """How many runs only try the settings. A study that fails within them leaves its name free."""
-    warns_of_last_values: bool = False
-    """Whether to warn that a list of numbers stands for its last value.
-
-    A sweep needs no such warning, because it chooses an outcome that suits each metric.
-    """
 
 
 class Method(ABC):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 from quorumlab.sim_core.answers.findings import Findings
@@ -31,7 +30,7 @@ def findings_of(method: Method, so_far: History) -> Findings:
 
         found = with_thresholds(found, so_far, method.config)
     name = so_far.name
-    warnings = [*warnings_of_runs(method, so_far.results), *found.warnings]
+    warnings = [*so_far.results.warnings, *found.warnings]
     warnings += [Doubt(LEFT_OUT, reason) for reason in method.config.output.left_out]
     if so_far.experiment.state not in ENDED and all(w.code != UNFINISHED for w in warnings):
         advice = f"Wait for its command, or continue it: quorumlab resume {name}"
@@ -41,13 +40,6 @@ def findings_of(method: Method, so_far: History) -> Findings:
     if question := method.config.experiment.question:
         found = replace(found, answer=replace(found.answer, heading=question))
     return with_title_doubts(found, so_far.results, so_far.ledger, method.config)
-
-
-def warnings_of_runs(method: Method, results: ExperimentResults) -> Sequence[Doubt]:
-    """Return those warnings of the runs that bear on a method's answer."""
-    if method.traits.warns_of_last_values:
-        return results.warnings
-    return results.warnings
 
 
 def stored_results(ledger: Ledger, experiment: Experiment) -> ExperimentResults:

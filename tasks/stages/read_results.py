@@ -9,7 +9,6 @@ from quorumlab.sim_core.answers.of_points import NOT_COMPARED
 from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
 from quorumlab.sim_core.ledger.upkeep.extensions import forget_earlier
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.results.records.record import whole_runs
 from quorumlab.sim_core.results.results import collect_results
@@ -74,9 +73,7 @@ def read_results(
         state=state,
         counts=counts,
         results=results,
-        conclusion=Findings(
-            NOT_COMPARED, warnings_of_runs(method, results), is_sample=method.traits.is_sample
-        ),
+        conclusion=Findings(NOT_COMPARED, results.warnings, is_sample=method.traits.is_sample),
         validation=validation,
         environment=experiment.environment,
         wall_seconds=round(session.elapsed(), 3),

@@ -11,7 +11,7 @@ from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.answers.pictures.forms import DefaultFigure
 from quorumlab.sim_core.answers.statements import Answer
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.methods.base import Method, Traits
+from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.search.points import Search
 from quorumlab.sim_core.methods.search.report import (
@@ -42,8 +42,6 @@ MAY_CHANGE = {"trials", "batch", "confirm", "choices"}
 
 class SearchMethod(Method):
     """Follows `optimise`."""
-
-    traits = Traits(warns_of_last_values=True)
 
     def identity(self) -> dict[str, Any]:
         """Return the goal, the space, the start, and every setting that the trials share."""

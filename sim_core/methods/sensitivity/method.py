@@ -28,7 +28,7 @@ if TYPE_CHECKING:  # it is slow to import
 class SensitivityMethod(SweepMethod):
     """Runs the points of `design=saltelli` or `design=morris`."""
 
-    traits = Traits(is_adaptive=False, explores=False, may_run_once=True, warns_of_last_values=True)
+    traits = Traits(is_adaptive=False, explores=False, may_run_once=True)
 
     def with_outcomes(self, results: ExperimentResults) -> ExperimentResults:
         """Choose no outcomes: the indices are those of the metrics."""

@@ -5,21 +5,16 @@ from __future__ import annotations
 import json
 from collections import Counter
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
-from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.until.stopping import counts_so_far
 from quorumlab.sim_core.settings.design import UntilConfig
-from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.tasks.stages.rounds import next_round
 from tests.support.commands.inline import heads, run_inline
-from tests.support.statistics.run_records import record
 
 NAMED = (
     "experiment.name=known",
@@ -139,16 +134,3 @@ def test_another_rule_keeps_the_replicates_that_exist(tmp_path: Path) -> None:
     ) == counts(strict)
     with pytest.raises(ExperimentConflict, match="replicates"):
         run_inline(tmp_path, *NAMED, "experiment.replicates=3")
-
-
-def test_sensitivity_design_keeps_its_warning_of_last_values():
-    design = (
-        "adversary=flipper",
-        "design=morris",
-        "design.factors={adversary.share: {low: 0.1, high: 0.4}}",
-    )
-    config, _ = compose_experiment([*design, *UNTIL])
-    doubt = Doubt("last-value", "A list stands for its last value: {subjects}", ("wait",))
-    runs = [record("a", 0, {"wait": 2}, details={"warnings": [doubt.to_json()]})]
-    found = warnings_of_runs(method_of(config), SimpleNamespace(records=runs, warnings=()))
-    assert [each.code for each in found] == ["last-value"]
