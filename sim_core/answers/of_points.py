@@ -191,7 +191,7 @@ def findings_of_points(
 def _with_withheld_means(answer: Answer, report: Report, records: Sequence[RunRecord]) -> Answer:
     """Add why means are missing. That comes first if it concerns the first outcome."""
     outcomes = [name for name, column in report.outcomes.columns.items() if column.is_told]
-    in_table = meanings_of(records).main(metric_names(records))
+    in_table = [] if report.question.metrics else meanings_of(records).main(metric_names(records))
     statements = list(answer.statements)
     for doubt in on_missing_values(records, [*outcomes, *in_table]):
         place = 0 if doubt.subjects[0] in outcomes[:1] else len(statements)

@@ -73,7 +73,7 @@ def expect(row, figures):
         (
             "error_cell.csv --metric 'observed(accuracy)'",
             {"n": 5, "difference": 0.0198, "p": 6.853e-05},
-            "accuracy has no value in data row 1",
+            r"accuracy\) has no value in data row 1",
         ),
         ("hyperfine.json", {"n": 6, "ci_low": -0.012631, "p": 0.1965}, "hyperfine"),
         ("mesa_steps.csv --point rate --metric Infected:lower", LAST_STEPS | OPEN, "last Step"),
