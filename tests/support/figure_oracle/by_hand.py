@@ -1,5 +1,6 @@
 """Run a study in a plain loop."""
 
+import math
 from dataclasses import dataclass
 
 from tests.support.figure_oracle.models import source_of
@@ -14,7 +15,9 @@ class Cell:
     """The value or formula of each factor, and `part`."""
     parameters: dict
     runs: tuple
-    """For each seed, the results by name, or None if the run has failed or lacks the row. A series is a list."""
+    """For each seed, the results by name, or None if the run has failed or lacks the row. A series is a list,
+    whose index is the step."""
+    after_end: str
 
     def key(self, names):
         return tuple(self.values[name] for name in names)
@@ -35,6 +38,7 @@ def run_by_hand(study):
             values={name: point[name] for name in factors} | {"part": part},
             parameters=resolved(point),
             runs=tuple(_run(module["model"], resolved(point), seed, study) for seed in study.seeds),
+            after_end=study.after_end,
         )
         for part, point in members
     ]
@@ -57,7 +61,8 @@ def _run(model, parameters, seed, study):
     while made.running and len(rows) < study.length:
         made.step()
         rows.append(made.metrics())
-    return {name: [row[name] for row in rows] for name in rows[0]}
+    # The model records no initial state, so it has no value at step 0.
+    return {name: [math.nan, *(row[name] for row in rows)] for name in rows[0]}
 
 
 def _flat(results):

@@ -16,6 +16,7 @@ from tests.support.figure_oracle.values import (
     is_binary,
     items_of,
     logged_times,
+    of_all_runs,
     results_in,
     times_of,
     values_of,
@@ -169,7 +170,7 @@ class _Curves:
 
         def values_at(cell, entry):
             formula = self.study.outcomes.get(entry, entry)
-            values = values_of(cell, formula, self.description.x, times, is_cut=False)
+            values = values_of(cell, formula, self.description.x, times)
             if not self.controls:
                 return values
             divisor = self._own_estimate(self.controls[cell], entry)["value"]
@@ -189,8 +190,9 @@ class _Curves:
             rows = self._estimate(cells, entry).assign(x=self._times(entry))
             if x == CLOCK:
                 points = [*cells, *(self.controls[cell] for cell in cells if self.controls)]
-                own = rows["x"].isin(set().union(*map(logged_times, points)))
-                rows = rows[own] if own.any() else rows
+                logged = set().union(*map(logged_times, points))
+                if not self.study.has_samples:
+                    rows = rows[rows["x"].isin(logged) | (rows["x"] > max(logged, default=0))]
             return _without_unsampled_steps(rows)
         marks = grouped(cells, [x])
         rows = [
@@ -281,9 +283,9 @@ class _Curves:
             return np.concatenate(items_of(cell, entry) or [[np.nan]])[:, np.newaxis]
         formula = self.study.outcomes.get(entry, entry)
         times = self._times(entry)
-        values = values_of(cell, formula, self.description.x, times)
+        values = of_all_runs(values_of(cell, formula, self.description.x, times))
         if self.description.x == CLOCK and self.study.has_samples:  # nothing is known between them
-            return np.where(np.isin(times, [*logged_times(cell)]), values, np.nan)
+            return np.where(_is_own(cell, times), values, np.nan)
         return values
 
     def _lacks_runs(self, points, entry):
@@ -303,6 +305,12 @@ def _average(points, frames):
     return estimates.average_of(frames).assign(runs=sum(runs.values()))
 
 
+def _is_own(cell, times):
+    """Return which times are a cell's samples, or come after all of them."""
+    logged = logged_times(cell)
+    return np.isin(times, [*logged]) | (np.array(times) > max(logged, default=0))
+
+
 def _without_unsampled_steps(rows):
     """A line passes over a step without a mean, as it does between two collections."""
     is_sampled = rows["value"].notna()
@@ -310,7 +318,9 @@ def _without_unsampled_steps(rows):
 
 
 def _counts_for(cell, category, entry):
-    return [[float(entry_of(run[category]) == entry) if run else np.nan] for run in cell.runs]
+    return of_all_runs(
+        [[float(entry_of(run[category]) == entry) if run else np.nan] for run in cell.runs]
+    )
 
 
 def _divided(values, control):

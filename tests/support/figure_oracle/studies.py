@@ -62,6 +62,11 @@ class Study:
         points = _distinct_points(self.parts, self.defaults)
         return tuple((point, rng.choice(self.seeds)) for point in rng.sample(points[1:], 2))
 
+    @property
+    def after_end(self):
+        """What the series are after the end of a run."""
+        return random.Random(f"after_end {self.seed}").choice(["last", "last", "zero", "unknown"])
+
     def overrides(self):
         """Return the parts as `quorumlab.run` takes them."""
         return {
@@ -79,7 +84,7 @@ class Study:
             f"seeds {self.seeds}, failing {self.failing}, missing {self.missing}, "
             f"bands {self.has_bands}, samples {self.has_samples}, "
             f"outcomes {self.outcomes}, titles {self.titles}, within {list(self.within)}, "
-            f"lacking {self.lacking}"
+            f"lacking {self.lacking}, after_end {self.after_end}"
         )
 
 

@@ -30,6 +30,7 @@ def run_study(study, folder):
         within=list(study.within) or None,
         points=study.overrides(),
         outcomes=study.outcomes,
+        after_end=study.after_end,
         steps=study.length if study.shape == "stepper" else None,
         name=NAME,
         workspace=folder / "workspace",

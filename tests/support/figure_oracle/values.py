@@ -33,26 +33,25 @@ def _evaluate(formula, look_up):
 
 def _final(run, name):
     if name.startswith("max("):
-        return max(run[name[4:-1]])
+        return np.nanmax(run[name[4:-1]])
     if "=" in name:
         category, value = name.split("=")
         return run[category] == value
     return run[name][-1] if isinstance(run[name], list) else run[name]
 
 
-def _course(run, name, x, times):
-    """On a clock, all names come from the run's latest row, the clock too."""
+def _course(run, name, x, times, after_end):
+    """On a clock, all names come from the run's latest row. The clock too, until the run ends."""
     series = run[name]
+    later = {"last": series[-1], "zero": 0.0, "unknown": np.nan}[after_end]
     if x == "step":
-        return [series[min(step, len(series) - 1)] for step in times]
-    return np.array(series)[np.searchsorted(run[CLOCK], times, side="right") - 1]
+        return [series[step] if step < len(series) else later for step in times]
+    latest = np.r_[np.nan, series][np.searchsorted(run[CLOCK], times, side="right")]
+    return np.where(np.array(times) > run[CLOCK][-1], times if name == CLOCK else later, latest)
 
 
-def values_of(cell, formula, x=None, times=None, *, is_cut=True):
-    """Return a formula's values in a cell. A formula of settings has one row, even without runs.
-
-    With `is_cut`, the values on a clock are those of the times at which the cell has a mean.
-    """
+def values_of(cell, formula, x=None, times=None):
+    """Return a formula's values in a cell. A formula of settings has one row, even without runs."""
     n_times = 1 if times is None else len(times)
 
     def in_run(run):
@@ -61,18 +60,20 @@ def values_of(cell, formula, x=None, times=None, *, is_cut=True):
                 return cell.parameters[name]
             if name == "step":
                 return times
-            return _final(run, name) if times is None else _course(run, name, x, times)
+            return (
+                _final(run, name) if times is None else _course(run, name, x, times, cell.after_end)
+            )
 
         return np.broadcast_to(_evaluate(formula, look_up), n_times)
 
     if not results_in(formula):
         return np.array([in_run(None)])
-    values = np.array([in_run(run) if run else np.full(n_times, np.nan) for run in cell.runs])
-    return (
-        np.where(_is_logged(cell, np.array(times)), values, np.nan)
-        if x == CLOCK and is_cut
-        else values
-    )
+    return np.array([in_run(run) if run else np.full(n_times, np.nan) for run in cell.runs])
+
+
+def of_all_runs(values):
+    """Return values without the times that any run lacks, since an estimate covers all runs."""
+    return np.where(np.isnan(values).any(axis=0), np.nan, values)
 
 
 def items_of(cell, formula):
@@ -85,12 +86,6 @@ def items_of(cell, formula):
     return [items for items in map(in_run, filter(None, cell.runs)) if len(items)]
 
 
-def _is_logged(cell, times):
-    """A point's curve begins when all its runs have had an event, and ends with the first log."""
-    clocks = [run[CLOCK] for run in cell.runs if run] or [[np.nan]]
-    return (times >= max(each[0] for each in clocks)) & (times <= min(each[-1] for each in clocks))
-
-
 def logged_times(cell):
     return {time for run in cell.runs if run for time in run[CLOCK]}
 
@@ -100,7 +95,9 @@ def times_of(cells, formula, description):
     runs = [run for cell in cells for run in cell.runs if run]
     if description.x == "step":
         names = results_in(formula) or results_in(" + ".join(description.y))
-        return list(range(max((len(run[name]) for run in runs for name in names), default=0)))
+        series = [run[name] for run in runs for name in names]
+        first = int(all(np.isnan(each[0]) for each in series))
+        return list(range(first, max(map(len, series), default=0)))
     times = sorted({time for run in runs for time in run[CLOCK]})
     if len(times) <= MAX_EVENT_TIMES:
         return times
