@@ -226,7 +226,7 @@ class TimeConfig(Frozen):
     """The time at which charts show the values of the first step. The default is the end of that
     step, so an initial state is at 0. If the unit is `step`, the default is the step's number."""
 
-    def at(self, step: Any, first_step: int = 0) -> Any:
+    def at(self, step: Any, first_step: int) -> Any:
         """Return the time of a step, or of an array of steps.
 
         `first_step` is the number that the runs give to the state after their first step.

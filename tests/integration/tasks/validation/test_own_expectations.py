@@ -116,6 +116,17 @@ def test_only_what_the_model_gave_counts(check, table, kind, kwargs, expected):
     assert (rule.status, rule.rows) == expected
 
 
+def test_steps_have_the_models_numbers_and_its_initial_state():
+    example = "mesa.examples.basic.boltzmann_wealth_model.model:BoltzmannWealth"
+    ran("--model", example, "simulation.steps=3", SWEEP[-1], name="equal")
+    kwargs = {"column": "Gini", "min_value": 0.01}  # all agents begin with the same wealth
+    own = OwnExpectation(type="expect_column_values_to_be_between", kwargs=kwargs, table="steps")
+    with opened(Path("workspace")) as (_, ledger):
+        report = check_expectations(ledger, finished_runs(ledger, "equal"), [own])
+    assert report.rules[0].rows == 2 * 4
+    assert {each.detail for each in report.failed} == {"step 0: Gini is 0.0"}
+
+
 def test_rules_claim_no_steps_that_were_not_taken_or_not_kept():
     ran("--model", "m.py:Early", "collect.attributes=[day,agents.cash]", SWEEP[-1], name="early")
     own = [
