@@ -31,8 +31,11 @@ def test_steps_are_the_collectors_table(example, tables, tmp_path, monkeypatch):
     quick = f"simulation.steps={N_STEPS}", "experiment.replicates=1", "check_seed=false"
     ran("--model", f"mesa.examples.{example}", *given, *quick, name="e")
     steps = quorumlab.load("e").steps.set_index("step")
-    if not tables[example].get("model"):  # it collects nothing, and so no initial state
+    if "model" not in tables[example]:  # without a DataCollector, there is no initial state
         assert steps.index.tolist() == list(range(1, N_STEPS + 1))
+        return
+    if not tables[example]["model"]:  # it never collects
+        assert steps.empty
         return
     expected = pd.DataFrame(tables[example]["model"]).select_dtypes("number")
     expected.index += example.endswith(WITHOUT_INITIAL_STATE)
