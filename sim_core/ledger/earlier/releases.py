@@ -14,7 +14,7 @@ EARLIER_RELEASE = Doubt(
     "(docs/guides/upgrade.md) says which results of such releases may be wrong",
     advice="To simulate them again, repeat the command.",
 )
-RELEASES = {None: "up to 0.8.0", "1": "0.9.0", "2": "after 0.9.0"}
+RELEASES = {None: "up to 0.8.0", "1": "0.9.0", "3": "after 0.9.0"}
 """The releases that give the runs of users' models each stamp."""
 
 

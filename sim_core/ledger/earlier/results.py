@@ -26,7 +26,7 @@ BY_ROW = {"is_ordered": True, "counts_rows": True}
 
 def has_earlier_results(config: Mapping[str, Any]) -> bool:
     """Return whether an experiment has runs of a user's model from a release up to 0.9.0."""
-    return config.get("model") == "external" and config.get("stamp") in (None, 0, 1)
+    return config.get("model") == "external" and config.get("stamp") in (None, 0, 1, 2)
 
 
 def empty_containers(details: Details) -> list[str]:

@@ -139,7 +139,7 @@ class PartsReader:
     def _take_data(self, value: Any, path: Path) -> None:
         name = ".".join(path) or self._whole_name
         self._report.dropped.add(name)
-        if is_collection(value) and not is_array(value) and not len(value):
+        if _is_empty(value):
             self._report.empty.add(".".join(path))
         elif self._has_data:
             self._report.data[name] = value
@@ -335,6 +335,13 @@ def _with_totals(table: Table, value: Any) -> Table:
         return table
     columns = zip(table.columns.items(), totals)
     return table._replace(columns={name: [*cells, *more] for (name, cells), more in columns})
+
+
+def _is_empty(value: Any) -> bool:
+    """Return whether a value is a collection without items, or a data frame without columns."""
+    if is_frame(value):
+        return not value.shape[1]
+    return is_collection(value) and not is_array(value) and not len(value)
 
 
 def _is_key(label: Any) -> bool:

@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-STAMP = 2
+STAMP = 3
 
 
 def has_current_stamp(settings: Mapping[str, Any]) -> bool:
