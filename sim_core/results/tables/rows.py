@@ -61,7 +61,7 @@ from quorumlab.sim_core.settings.metrics.names import (
 )
 from quorumlab.sim_core.settings.within import SECTION, UNREAD, UNUSABLE
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.text.messages import joined
+from quorumlab.sim_core.text.messages import joined, similar_names
 
 MAX_RECORDS = 1_000_000
 """As many as an experiment may have runs by default."""
@@ -110,9 +110,10 @@ def _read(workspace: Path, finished: Sequence[RunRecord], within: Sequence[str])
     try:
         keys = key_columns(within, {name: each.names for name, each in schemas.items()}, example)
     except ConfigurationError:
-        if (
-            empty - tables.keys()
-        ):  # an empty list has no columns, so it may be the table that is meant
+        # An empty container has no columns, so it may be the table that is meant.
+        known = [column for schema in schemas.values() for column in schema.names]
+        is_misspelt = any(similar_names(name, known, likeness=0.8) for name in {*within} - {*known})
+        if empty - tables.keys() and not is_misspelt:
             return None
         raise
     others = [column for column in schemas[keys.table] if column.name not in keys.names]

@@ -37,6 +37,9 @@ def trips(seed=0):
         "links": {((i, 0), (i, 1)): i for i in range(seed)},
     }
 
+def nested(seed=0):
+    return {"n": seed, "pairs": [[i, seed] for i in range(seed)], "ragged": [[1], [2] * seed]}
+
 def field(n=3, seed=0):
     return np.full((n, n), n)
 
@@ -97,12 +100,26 @@ def test_arrays_and_dictionaries_are_read_back():
         results.arrays("grid", points=["n-4"])
 
 
-def test_dictionary_gives_its_metrics_also_in_the_runs_where_it_is_large():
+def test_keys_that_are_numbers_are_looked_up_at_any_size():
     seeds = ("experiment.seeds=[150,200,201,250]", "experiment.replicates=4", "check_seed=false")
     ran("--model", "m.py:tally", *seeds, name="tally")
-    runs = quorumlab.load("tally").to_frame()
+    runs = quorumlab.load(
+        "tally", metrics=["plain.3", "counts.210", "counts.9", "sum(counts)"]
+    ).runs
     assert runs["plain.3"].tolist() == [151.5, 201.5, 202.5, 251.5]
     assert runs["counts.210"].tolist() == [1, 1, 1, 0]
+    assert runs["counts.9"].tolist() == [0] * 4
+    assert runs["sum(counts)"].tolist() == [150, 200, 201, 250]
+
+
+def test_nested_lists_are_stacked_unless_they_are_ragged():
+    seeds = ("experiment.seeds=[0,1,3]", "experiment.replicates=3", "check_seed=false")
+    ran("--model", "m.py:nested", *seeds, name="nested")
+    results = quorumlab.load("nested")
+    found = [array.tolist() for array in results.arrays("pairs")["array"]]
+    assert found == [[[i, n] for i in range(n)] for n in (0, 1, 3)]
+    with pytest.raises(UserError, match=r"differ in length.*table\('ragged'\)"):
+        results.arrays("ragged")
 
 
 def test_table_of_a_dictionary_has_the_runs_where_it_is_small():
@@ -134,8 +151,8 @@ def test_small_and_large_dictionaries_agree_whatever_their_keys():
     results = quorumlab.load("trips")
     numbers = [*range(3), *range(201)]
     keys = {
-        "routes": [[f"s{i}", "end"] for i in numbers],
-        "dotted": [[f"St. {i}", "end"] for i in numbers],
+        "routes": [f"s{i}.end" for i in numbers],
+        "dotted": [f"St. {i}.end" for i in numbers],
         "delays": [timedelta(minutes=i - 1) for i in numbers],
         "places": [[i / 2, 1] for i in numbers],
         "links": [[[i, 0], [i, 1]] for i in numbers],
@@ -144,10 +161,10 @@ def test_small_and_large_dictionaries_agree_whatever_their_keys():
         table = results.table(name)
         np.testing.assert_array_equal(table["key"].tolist(), expected)
         assert table["value"].tolist() == numbers
-    runs = results.to_frame()
+    thirds = ["dotted.St. 2.end", "delays.0:01:00", "places.1.1", "links.2.0.2.1"]
+    runs = quorumlab.load("trips", metrics=thirds).runs
     assert runs["total"].tolist() == [3, 200 * 201 / 2]
-    for third in ("dotted.St. 2.end", "delays.0:01:00", "places.1.0.1", "links.(2, 0).(2, 1)"):
-        assert runs[third].tolist() == [2, 2]
+    assert (runs[thirds] == 2).all(axis=None)
 
 
 def test_run_may_return_only_an_array():

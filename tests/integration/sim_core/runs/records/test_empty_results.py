@@ -131,11 +131,21 @@ def test_empty_list_may_be_the_only_result(name, arguments):
     assert "ndim" not in runs  # an attribute of the empty frame
 
 
-def test_missing_key_is_an_empty_list_only_if_the_dictionary_says_so():
+def test_container_may_be_empty_in_all_runs():
+    runs_of("nothing", [0], "--model", "m.py:insure")
+    totals = [*(f"sum({each})" for each in SUMS), "records.cost.count", "sum(log.cost)[kind=a]"]
+    undefined = ["records.cost.mean", "log.fire"]
+    results = quorumlab.load("nothing", metrics=[*totals, *undefined, "counts.3"])
+    assert (results.runs[[*totals, "counts.3"]] == 0).all(axis=None)
+    assert results.runs[undefined].isna().all(axis=None)
+    assert results.table("records", columns=["cost"])["cost"].tolist() == []
+
+
+def test_missing_key_is_an_empty_list_only_if_the_dictionary_is_empty_or_says_so():
     runs_of("losses", [0, 1, 2], "--model", "m.py:losses", "outcomes.floods=sum(loss.flood)")
     runs = quorumlab.load("losses", metrics=["sum(plain.flood)", "sum(diverged)"]).to_frame()
     assert runs["floods"].tolist() == [0, 0, 6]
-    assert runs["sum(plain.flood)"].isna().tolist() == [True, True, False]
+    assert runs["sum(plain.flood)"].isna().tolist() == [False, True, False]
     assert runs["sum(diverged)"].isna().tolist() == [True, False, False]
 
 

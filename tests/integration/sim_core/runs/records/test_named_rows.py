@@ -6,7 +6,8 @@ import pandas as pd
 import pytest
 
 import quorumlab
-from tests.support.commands.projects import ran, shared_project
+from quorumlab.sim_core.errors import UserError
+from tests.support.commands.projects import attempt, ran, shared_project
 
 MODELS = """
 from collections import defaultdict
@@ -86,8 +87,19 @@ def test_columns_and_rows_cover_all_runs(model, column, first_row, settings):
     runs = quorumlab.load(model, metrics=list(expected)).to_frame()
     for name, values in expected.items():
         assert runs[name].tolist() == pytest.approx(values, nan_ok=True), name
-    assert runs[first_row].tolist()[:4] == pytest.approx([2, 2, 2, math.nan], nan_ok=True)
     assert column not in runs
+    third_row = first_row.replace("kind0", "kind2")
+    found = quorumlab.load(model, metrics=[third_row]).runs[third_row]
+    assert found.tolist() == pytest.approx([math.nan, math.nan, 4, 4, 4], nan_ok=True)
+    with pytest.raises(UserError, match=r"as in sum\(\w+\.cost\)\[kind=kind0\]"):
+        quorumlab.load(model, metrics=[first_row])
+
+
+def test_outcome_with_a_repeated_label_is_refused_and_the_runs_stay_readable():
+    seeds = ("experiment.seeds=[2,5]", "check_seed=false", "experiment.name=repeated")
+    done = attempt("--model", "m.py:nested", *seeds, "outcomes.first=claims.kind0")
+    assert (done.code, "sum(claims.cost)[kind=kind0]" in done.err) == (2, True), done
+    assert quorumlab.load("repeated").runs["first"][0] == 2
 
 
 def test_table_without_rows_hides_no_column_of_the_others():
@@ -98,7 +110,7 @@ def test_table_without_rows_hides_no_column_of_the_others():
 def test_cells_with_units_are_converted_like_those_of_the_other_runs():
     runs = runs_of("timed", [1, 2, 3, 5], "collect.file=claims.csv", "outcomes.paid=sum(cost)")
     assert runs["paid"].tolist() == pytest.approx([500, 2_500, 2_750, 4_750])
-    assert runs["kind0"].tolist()[:3] == [500] * 3
+    assert quorumlab.load("timed", metrics=["kind2"]).runs["kind2"].tolist()[2:] == [250, 250]
 
 
 def test_short_log_with_a_clock_is_a_course_like_the_others():

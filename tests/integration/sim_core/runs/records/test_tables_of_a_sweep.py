@@ -113,7 +113,9 @@ def test_groups_are_compared_with_the_run_as_the_unit(results, expected):
 def test_columns_give_metrics(expected):
     first = expected[0]
     last, moves = pd.DataFrame(first["agents"][0]).query("Step == 5"), pd.DataFrame(first["moves"])
+    east = pd.DataFrame(first["agents"][0]).query("side == 'east'").groupby("Step")["cash"]
     wanted = {
+        "mean(cash.max)[side=east]": east.max().mean(),  # from step 0 on
         "cash.median": last["cash"].median(),
         "cash.std": last["cash"].std(),
         "cash.p90": last["cash"].quantile(0.9),
