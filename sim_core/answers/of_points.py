@@ -146,7 +146,9 @@ def findings_of_points(
     if report is not None:
         answer = _with_settings(answer_of(report, MAX_STATEMENTS, Names(points)), points)
         answer = replace(answer, notes=(*answer.notes, *meanings.notes))
-        answer = _with_withheld_means(answer, report, records)
+        told = [name for name, column in report.outcomes.columns.items() if column.is_told]
+        in_table = [] if report.question.metrics else meanings.main(metric_names(records))
+        answer = with_withheld_means(answer, records, [*told, *in_table], is_sweep=report.is_sweep)
     if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
         glance = glance_at_view(leading_view(report, sweep), {p.label: p.intervals for p in points})
     layout = sweep.layout if sweep else layout_of(points)
@@ -188,15 +190,15 @@ def findings_of_points(
     )
 
 
-def _with_withheld_means(answer: Answer, report: Report, records: Sequence[RunRecord]) -> Answer:
-    """Add why means are missing. That comes first if it concerns the first outcome."""
-    outcomes = [name for name, column in report.outcomes.columns.items() if column.is_told]
-    in_table = [] if report.question.metrics else meanings_of(records).main(metric_names(records))
+def with_withheld_means(
+    answer: Answer, records: Sequence[RunRecord], metrics: Sequence[str], *, is_sweep: bool = False
+) -> Answer:
+    """Add why means of some metrics are missing. That comes first if it concerns the first metric."""
     statements = list(answer.statements)
-    for doubt in on_missing_values(records, [*outcomes, *in_table]):
-        place = 0 if doubt.subjects[0] in outcomes[:1] else len(statements)
+    for doubt in on_missing_values(records, metrics):
+        place = 0 if doubt.subjects[0] == metrics[0] else len(statements)
         statements.insert(place, Statement(str(doubt).removesuffix(".")))
-    if not report.is_sweep:  # a sweep describes these points by their factors
+    if not is_sweep:  # a sweep describes these points by their factors
         statements += [Statement(str(doubt).removesuffix(".")) for doubt in on_lost_runs(records)]
     return replace(answer, statements=tuple(statements))
 

@@ -10,7 +10,12 @@ from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.comparisons.tables import percentile_tables
 from quorumlab.sim_core.answers.documents import document_of
 from quorumlab.sim_core.answers.findings import Findings, NextStep
-from quorumlab.sim_core.answers.of_points import compared, findings_of_points, of_slice
+from quorumlab.sim_core.answers.of_points import (
+    compared,
+    findings_of_points,
+    of_slice,
+    with_withheld_means,
+)
 from quorumlab.sim_core.answers.point_tables import main_means
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.inference.findings import Report
@@ -88,7 +93,11 @@ class SweepMethod(Method):
         if not finished:
             return replace(found, answer=NO_RESULT, next_steps=())
         if report is None and config.output.tables:
-            return replace(found, answer=self._description(results))
+            metrics = self._first_metrics(results)
+            if not config.comparison.metrics:
+                metrics += results.reported.main_metrics
+            answer = with_withheld_means(self._description(results), results.records, metrics)
+            return replace(found, answer=answer)
         return found
 
     @property

@@ -33,7 +33,8 @@ def _ranges(results: ExperimentResults, metrics: Sequence[str]) -> Iterator[str]
         low = min(known, key=means.item)
         high = max(known, key=means.item)
         if means[low] == means[high]:
-            yield f"{name} is {plain(means[low])} at every point"
+            which = "" if len(known) == len(means) else " with a finite mean"
+            yield f"{name} is {plain(means[low])} at every point{which}"
             continue
         ends = (f"{plain(means[k])} ({settings_in_words(factors, k)})" for k in (low, high))
         text = "{} ranges from {} to {}".format(name, *ends)

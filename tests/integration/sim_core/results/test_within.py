@@ -98,9 +98,14 @@ def study(without):
     return ran(*SWEEP, WITHIN, "output.tables=true", name="rows")
 
 
+def means_of(by_hand):
+    """Return the mean delay of each point, or NaN if a run lacks the point's row."""
+    return by_hand.pivot_table(index="seed", columns=FACTORS, values="delay").mean(skipna=False)
+
+
 def expect_means(name, by_hand):
     found = quorumlab.load(name).means.set_index(FACTORS)["delay"]
-    assert found.to_dict() == pytest.approx(by_hand.groupby(FACTORS)["delay"].mean().to_dict())
+    assert found.to_dict() == pytest.approx(means_of(by_hand).to_dict(), nan_ok=True)
 
 
 def test_adding_the_key_simulates_nothing_and_counts_runs(study):
@@ -112,9 +117,11 @@ def test_adding_the_key_simulates_nothing_and_counts_runs(study):
 @pytest.mark.usefixtures("study")
 def test_means_and_intervals_equal_those_of_pandas_and_scipy(by_hand):
     expect_means("rows", by_hand)
-    points = quorumlab.load("rows").points.set_index(["label", "metric"])
+    points = quorumlab.load("rows", metrics=["observed(delay)"]).points.set_index(
+        ["label", "metric"]
+    )
     lacking = by_hand.query("size == 50 and load == 0.8 and rule == 'greedy'")["delay"]
-    found = points.loc["size-50_load-0.8_rule-greedy", "delay"]
+    found = points.loc["size-50_load-0.8_rule-greedy", "observed(delay)"]
     interval = stats.ttest_1samp(lacking, 0).confidence_interval()
     assert (found["n"], found["ci_low"], found["ci_high"]) == pytest.approx((6, *interval))
 
@@ -122,7 +129,7 @@ def test_means_and_intervals_equal_those_of_pandas_and_scipy(by_hand):
 @pytest.mark.usefixtures("study")
 def test_paired_tests_equal_scipys_also_where_runs_lack_rows(by_hand):
     results = quorumlab.load("rows")
-    found = results.compare("size-50_load-0.1_rule-fixed", metrics=["delay"])
+    found = results.compare("size-50_load-0.1_rule-fixed", metrics=["observed(delay)"])
     wide = by_hand.pivot_table(index="seed", columns=FACTORS, values="delay")
     assert len(found) == 11
     for row in found.itertuples():
@@ -147,7 +154,7 @@ def test_tables_have_each_row_once(by_hand):
 @pytest.mark.usefixtures("study")
 def test_figures_and_slices_take_the_columns_as_factors(by_hand):
     results = quorumlab.load("rows", where={"size": 100, "rule": ["greedy", "by lot"]})
-    (axes,) = results.figure(x="load", y="delay", color="rule").axes
+    (axes,) = results.figure(x="load", y="observed(delay)", color="rule").axes
     lines = {line.get_label(): list(line.get_ydata()) for line in axes.lines}
     means = by_hand.query("size == 100").groupby(["rule", "load"])["delay"].mean()
     for rule in ("greedy", "by lot"):
@@ -216,22 +223,25 @@ def gaps():
     return ran("-m", "--model", "models.py:gaps", *settings, *answer, name="gaps")
 
 
-def test_rule_that_lacks_the_dear_seeds_is_not_called_cheaper(gaps):
-    sentence = " ".join(gaps.said.split("•")[1].split())
-    assert sentence.startswith("cost rises with size")
-    assert re.search("no clear effect of (load and )?rule", sentence)
+@pytest.mark.usefixtures("gaps")
+def test_rule_that_lacks_the_dear_seeds_is_not_called_cheaper():
+    first, second, *_ = quorumlab.load("gaps").answer.splitlines()[1:]
+    assert first.startswith("cost has no mean at 6 points, where 60 of 120 runs have no value")
+    assert second.startswith("cost rises with size")
+    assert "too few points to show an effect of rule" in second
 
 
 def test_constant_column_with_gaps_does_not_depend_on_the_factors(gaps):
     said = " ".join(gaps.said.split())
-    assert "some runs have no finite value of lanes" in said
+    assert "Likewise for lanes" in said
     assert not re.search(r"lanes[^•]* also depend", said)
 
 
 @pytest.mark.usefixtures("gaps")
-def test_shares_leave_out_the_runs_that_lack_the_row():
-    means = quorumlab.load("gaps", metrics=["end=a"]).means
-    assert means["end=a"].tolist() == [0.5] * 12
+def test_share_leaves_out_the_runs_that_lack_the_row_only_on_request():
+    means = quorumlab.load("gaps", metrics=["end=a", "observed(end=a)"]).means
+    assert means["end=a"].isna().tolist() == (means["rule"] == "picky").tolist()
+    assert means["observed(end=a)"].tolist() == [0.5] * 12
 
 
 @pytest.mark.usefixtures("gaps")
@@ -320,13 +330,14 @@ def test_mlflow_has_a_run_for_each_row(by_hand):
     ran(*tracked, name="tracked")
     client = MlflowClient(tracking_uri=f"sqlite:///{Path('workspace/mlflow.db').absolute()}")
     groups = [each.experiment_id for each in client.search_experiments()]
-    expected = by_hand.groupby(FACTORS)["delay"].mean().to_dict()
+    expected = means_of(by_hand).dropna().to_dict()
     for _ in range(2):
         ran(*tracked, WITHIN, name="tracked")
         runs = client.search_runs(groups, "tags.`quorumlab.kind` = 'point'")
         found = {
             (int(size), float(load), rule): run.data.metrics["Outcome/delay"]
             for run in runs
+            if "Outcome/delay" in run.data.metrics
             for size, load, rule in [[run.data.params[f"parameters.{key}"] for key in FACTORS]]
         }
         assert (len(runs), found) == (12, pytest.approx(expected))
