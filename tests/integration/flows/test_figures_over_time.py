@@ -5,6 +5,7 @@ import pytest
 
 import quorumlab
 from quorumlab.sim_core.errors import UserError
+from quorumlab.tasks.mlflow.contents.curves import step_curves
 from tests.support.commands.projects import shared_project
 
 MODELS = """
@@ -61,6 +62,13 @@ MODELS = """
 
     def sales(early=10, seed=0):
         return {"sold": [4] * [early, 100][seed]}
+
+
+    def logs(seed=0):
+        import pandas as pd
+
+        log = {"day": [0, 1.5 + seed % 2, 7], "ill": [1, 5, 2]}
+        return {"log": pd.DataFrame(log), "sizes": pd.Series([3, 4 + seed], index=[10, 30])}
 
 
     def fragile(a=0, b=0):
@@ -137,7 +145,8 @@ def test_each_value_lasts_until_the_next_event(after_end, later):
     with pytest.raises(UserError, match=r"stays has another length than log\.time"):
         done.plot(x="log.time", y="stays")
     # A series that falls is no clock, whatever its name.
-    assert done.plot(x="wait_time", y="size").data[["x", "mean"]].to_numpy().tolist() == [[1, 6.5]]
+    with pytest.raises(UserError, match="wait_time is a list in each run, and has no clock"):
+        done.plot(x="wait_time", y="size")
 
 
 def test_study_is_asked_what_holds_after_the_end():
@@ -157,6 +166,23 @@ def test_study_is_asked_what_holds_after_the_end():
     assert study("after_end.sold=zero").bands("sold")["p50"].tolist() == [4] * 10 + [2] * 90
     with pytest.raises(UserError, match="after_end: no series 'sould': did you mean sold"):
         study("after_end.sould=zero")
+
+
+def test_default_figure_bands_and_mlflow_use_the_axis_of_a_series():
+    outcomes = {"peak": "max(log.ill)", "top": "max(sizes)"}
+    done = quorumlab.run(
+        *QUICK, "experiment.seeds=[0,1]", model="m.py:logs", outcomes=outcomes, quiet=True
+    )
+    assert done._default("over_time", "").figure.x == "sizes.index"
+    only_log = run("logs", outcomes={"peak": "max(log.ill)"}, replicates=1)
+    assert only_log._default("over_time", "").figure.x == "log.day"
+    bands = done.bands("log.ill")[["log.day", "p50"]]
+    assert bands.to_numpy().tolist() == [[0, 1], [1.5, 3], [2.5, 5], [7, 2]]
+    curves = step_curves(lambda _: [done.steps], done._results.records, 100, of_points=True)
+    logged = {
+        each.keys[0]: dict(zip(each.steps, each.table[0], strict=True)) for each in curves["base"]
+    }
+    assert logged == {"steps/log.ill": {0: 1, 2: 3, 3: 5, 7: 2}, "steps/sizes": {10: 3, 30: 4.5}}
 
 
 def test_curve_that_loses_little_ends_without_a_question():

@@ -225,6 +225,7 @@ def test_clock_of_random_events_is_a_time():
     ran(
         *("--model", "tipping.py:shop", "-m", "parameters.rate=1,2", *FAST),
         "thresholds.full={x: log.time, y: log.served, level: 10, half_width: 1}",
+        "after_end=last",
         name="shop",
     )
     results = quorumlab.load("shop")
@@ -275,13 +276,15 @@ def test_threshold_of_an_outcome_can_be_added_to_a_study_with_a_stopping_rule():
 
 @pytest.mark.nightly
 def test_answer_says_which_runs_are_left_out():
-    thin = "thresholds.thin={x: density, y: 2 * burnt, level: 0, where: {density: [0.2, 0.4]}}"
+    thin = "thresholds.thin={x: density, y: '2 * observed(burnt)', level: 0, where: {density: [0.2, 0.4]}}"
+    seen = "thresholds.seen={x: density, y: 'observed(burnt)', level: 0}"
     arguments = "--model", "tipping.py:patchy", *FIRE[2:], "experiment.replicates=20"
-    attempt(*arguments, STORED, thin, "experiment.name=patchy")
-    first, second = quorumlab.load("patchy").answer.splitlines()[1:3]
-    assert "(0.4 to 0.6)" in first
-    assert "runs without a value are left out" in first
-    assert second.startswith("2 * burnt is never clearly above 0")
+    attempt(*arguments, STORED, thin, seen, "experiment.name=patchy")
+    first, second, third = quorumlab.load("patchy").answer.splitlines()[1:4]
+    assert first.startswith("burnt has no usable runs")
+    assert "points at which a run has no value are left out" in first
+    assert second.startswith("2 * observed(burnt) is never clearly above 0")
+    assert "(0.4 to 0.6)" in third
 
 
 @pytest.mark.nightly

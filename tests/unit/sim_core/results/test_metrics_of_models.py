@@ -139,7 +139,7 @@ def test_the_network_has_expressions_and_checks_them_before_it_runs(tmp_path):
 
 def test_curves_do_not_average_the_survivors_only(tmp_path, monkeypatch):
     install(monkeypatch, lambda _, n: wave(2 + 2 * n, n))
-    findings = run_inline(tmp_path, *scripted(steps=10, replicates=2)).results
+    findings = run_inline(tmp_path, *scripted(steps=10, replicates=2), "after_end=last").results
     chart = load("e", workspace=tmp_path).plot(x="step", y="ill")
     assert chart.data["mean"].tolist() == [1, 2, 2, 2.5, 2, 1.5, 1]
     assert "runs that stopped early keep their final value" in chart.title["subtitle"]
