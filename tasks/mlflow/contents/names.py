@@ -34,7 +34,9 @@ from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.points.slices import PART
 from quorumlab.sim_core.settings.metrics.expressions import (
+    FILL,
     MISSING,
+    OBSERVED,
     parse_expression,
     parse_threshold,
 )
@@ -177,8 +179,9 @@ def outcome_keys(names: Iterable[str]) -> dict[str, str]:
 
 def _readable_name(name: str) -> str:
     threshold = parse_threshold(name)
-    if threshold is not None and threshold.operator == MISSING:
-        return f"{_readable_name(threshold.metric)}.share_missing"
+    endings = {MISSING: "share_missing", OBSERVED: "observed", FILL: "filled"}
+    if threshold is not None and threshold.operator in endings:
+        return f"{_readable_name(threshold.metric)}.{endings[threshold.operator]}"
     if threshold is not None and threshold.operator == "<":
         return f"{_readable_name(threshold.metric)}.share_below_{threshold.number:.12g}"
     expression = parse_expression(name)

@@ -330,14 +330,13 @@ def test_mlflow_has_a_run_for_each_row(by_hand):
     ran(*tracked, name="tracked")
     client = MlflowClient(tracking_uri=f"sqlite:///{Path('workspace/mlflow.db').absolute()}")
     groups = [each.experiment_id for each in client.search_experiments()]
-    expected = means_of(by_hand).dropna().to_dict()
+    expected = by_hand.groupby(FACTORS)["delay"].mean().to_dict()
     for _ in range(2):
         ran(*tracked, WITHIN, name="tracked")
         runs = client.search_runs(groups, "tags.`quorumlab.kind` = 'point'")
         found = {
-            (int(size), float(load), rule): run.data.metrics["Outcome/delay"]
+            (int(size), float(load), rule): run.data.metrics["Outcome/delay.observed"]
             for run in runs
-            if "Outcome/delay" in run.data.metrics
             for size, load, rule in [[run.data.params[f"parameters.{key}"] for key in FACTORS]]
         }
         assert (len(runs), found) == (12, pytest.approx(expected))
