@@ -250,7 +250,8 @@ class RunTables:
         table_columns = self.schema.names[1:]
         factors = self._factors()
         if not self.parts:  # an empty container has any column
-            return pd.concat([self.of_runs[:0], pd.DataFrame(columns=columns), factors[:0]], axis=1)
+            own = pd.DataFrame(columns=list(columns or ()))
+            return pd.concat([self.of_runs.head(0), own, factors.head(0)], axis=1)
         expect_known("column", columns or (), [*table_columns, *self.of_runs, *factors])
         if steps is not None and not self.has_steps:
             raise UserError(f"the table {self.name} is not collected by step. Leave out steps")

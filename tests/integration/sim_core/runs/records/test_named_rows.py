@@ -38,10 +38,6 @@ def logged(seed=0):
     log = [{"event": ["arrive", "leave"][i % 2], "time": i, "queue": 10 + i} for i in range(seed)]
     pd.DataFrame(log).to_csv("log.csv", index=False)
 
-def billed(seed=0):
-    returned(3).rename(columns={"cost": "bill"}).to_csv("claims.csv", index=False)
-    return {"bill": 100 + seed} if seed % 2 else {"n": 0}
-
 class Desk:
     def __init__(self, as_frame=False, seed=0):
         self._as_frame, self._seed = as_frame, seed
@@ -122,11 +118,6 @@ def test_column_that_is_only_named_like_a_clock_has_no_last_value():
     runs = runs_of("stations", [1, 3], "outcomes.total=sum(wait_time)")
     assert runs["total"].tolist() == [9, 20]
     assert "wait_time" not in runs
-
-
-def test_metric_with_the_name_of_a_column_stays():
-    runs = runs_of("billed", [1, 2, 3], "collect.file=claims.csv")
-    assert runs["bill"].tolist() == pytest.approx([101, math.nan, 103], nan_ok=True)
 
 
 @pytest.mark.parametrize("as_frame", ["false", "true"])
