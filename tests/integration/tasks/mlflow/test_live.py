@@ -152,10 +152,10 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
 def test_live_mean_of_a_last_value_gives_way_to_the_peak(folder, watch):
     course = "[size * max(0, 8 - abs(day - 8)) for day in range(30)]"
     Path("model.py").write_text(f"def run(size=1, seed=0): return dict(ill={course})")
-    assert watch(*SWEEP).seen[-1]["size-2"].data.metrics["Outcome/ill"] == 0
+    assert watch(*SWEEP).seen[-1]["size-2"].data.metrics["Outcome/ill.last"] == 0
     metrics = by_name(folder)["size-2"].data.metrics
     assert next(iter(metrics.items())) == ("Outcome/ill.max", 16)
-    assert (metrics["ill"], "Outcome/ill" in metrics) == (0, False)
+    assert (metrics["last_ill_"], "Outcome/ill.last" in metrics) == (0, False)
 
 
 @pytest.mark.nightly
