@@ -132,6 +132,7 @@ nav:
       - reference/ledger.md
       - reference/errors.md
       - reference/limits.md
+      - explanation/results.md
       - explanation/statistics.md
       - appendix/performance.md
       - glossary.md
