@@ -378,7 +378,9 @@ class PythonModel:
             metrics = reporters.added_to(metrics, report, categories, is_call=is_call)
         end |= keep_data(report, metrics, request)
         # The arrays that an object happens to hold are not what the user has asked for.
-        has_data = bool(end.get("data_bytes")) or (is_call and report.has_containers)
+        has_data = bool(end.get("data_bytes")) or (
+            report.has_containers if is_call else bool(report.empty & report.dropped)
+        )
         has_data = has_data and (end.get("source") not in ("held", "any") or file is not None)
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})

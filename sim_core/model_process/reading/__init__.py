@@ -9,9 +9,9 @@ Terms
 -----
 
 - A *metric* is a number with a name. A nested value gets a dotted name, such as `wait.mean`.
-- A *series* is a list of numbers from a model that runs in one call. Its last value is the metric.
+- A *series* is a list of numbers from a model that runs in one call.
 - A *table* has columns of any type, such as a row for each agent and step.
-- *Data* are the other arrays, dictionaries and lists, such as a grid.
+- *Data* are the other arrays and collections, such as a grid.
 - A *collection* is one call of `collect()` on Mesa's DataCollector.
 
 The order of events
@@ -22,12 +22,12 @@ The order of events
    `attributes`. `text` reads printed text and result files, with `tables` for tables in text,
    `cell_rules` for decimal signs and totals, and `units`. `calling/reporters.py` calls the user's
    own functions, and `example_reporter` writes one for the error of a model without numbers.
-2. `leaves` takes the values apart. `report` makes metrics and series of the parts, and gathers the
-   run's warnings. Strings and enums go to `categories`, and `counters` notes the dictionaries whose
-   missing keys are zeros.
+2. `parts` takes the values apart by their types, which `forms` and `leaves` recognise. `clocks` finds
+   the lists that could be times. Strings and enums go to `categories`, and `counters` notes the
+   dictionaries whose missing keys are zeros. `report` gathers all that, with the run's warnings.
 3. At the end of the run, the tables are put together. `agent_tables` builds those of collectors and
    agents, from the notes that `collections_log` and `collected_agents` have taken. `kept_tables`
-   finds those in other values and applies the limits, and `columns` encodes them. `kept_data` makes
+   applies the limits, and `columns` encodes them. `kept_data` makes
    further tables of the data, or has `arrays` write them to files.
 4. `Report.done` makes the last response. A warning names the objects that were not kept.
 

@@ -15,7 +15,7 @@
 limit, the run fails.
 
 A run does not decide what its lists mean. It stores the last value of each series as a metric, and
-describes the lists in `Report.list_groups`, from which `results/lists.py` chooses for all runs alike.
+describes the lists in `list_groups`, from which `results/lists.py` chooses for all runs alike.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence, Set
 from datetime import date, timedelta
 from enum import Enum
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..protocol import MISSING_CELLS, Unusable, Values
 from .categories import name_of
@@ -44,11 +44,9 @@ from .forms import (
     table_of,
     table_of_items,
 )
+from .found_parts import FoundParts
 from .leaves import Columns, Logged, Summary, has_type_of_counter, is_counter, is_label, number_of
 from .units import Quantity, in_one_unit, returned_quantity
-
-if TYPE_CHECKING:
-    from .report import Report
 
 MAX_DEPTH = 5
 MAX_KEYS = 10_000
@@ -60,10 +58,10 @@ OR_NAME_RESULTS = "If it is no result, name the results with collect.attributes=
 
 
 class PartsReader:
-    """Reads one value into a report. See `Report.flatten` for the arguments."""
+    """Reads one value into the parts of a run. See `Report.flatten` for the arguments."""
 
-    def __init__(self, report: Report, *, has_series: bool, has_data: bool, name: str) -> None:
-        self._report = report
+    def __init__(self, found: FoundParts, *, has_series: bool, has_data: bool, name: str) -> None:
+        self._found = found
         self._has_series = has_series
         self._has_data = has_data
         self._whole_name = name
@@ -80,7 +78,7 @@ class PartsReader:
         self._take(value, ())
         for group in self._siblings.values():
             self._add_group(group)
-        return dict(sorted(self._metrics.items(), key=lambda item: item[0] in self._report.series))
+        return dict(sorted(self._metrics.items(), key=lambda item: item[0] in self._found.series))
 
     def _take(self, value: Any, path: Path) -> None:
         name = ".".join(path) or "result"
@@ -114,13 +112,13 @@ class PartsReader:
         number = _reported_number(value)
         category = name_of(value) if number is None or isinstance(value, Enum) else None
         if number is not None:
-            self._add_metric(name, self._report.in_first_unit(name, number))
+            self._add_metric(name, self._found.in_first_unit(name, number))
             if math.isnan(number):  # it has become None since the last step
-                self._report.categories.pop(name, None)
+                self._found.categories.pop(name, None)
         elif category is not None:
-            self._report.dropped.add(name)
+            self._found.dropped.add(name)
         if category is not None:
-            self._report.categories[name] = category
+            self._found.categories[name] = category
         return number is not None or category is not None
 
     def _add_metric(self, name: str, number: float) -> None:
@@ -129,20 +127,26 @@ class PartsReader:
         self._metrics[name] = number
 
     def _take_summary(self, summary: Summary, path: Path) -> None:
-        if self._report.counts is not None:
-            self._report.counts.note(".".join(path), summary.counts)
+        if self._found.counts is not None:
+            self._found.counts.note(".".join(path), summary.counts)
         if not summary:
-            self._report.dropped.add(".".join(path))
+            self._found.dropped.add(".".join(path))
         for key, number in summary.items():
             self._take(number, (*path, key))
 
     def _take_data(self, value: Any, path: Path) -> None:
         name = ".".join(path) or self._whole_name
-        self._report.dropped.add(name)
+        self._found.dropped.add(name)
         if _is_empty(value):
-            self._report.empty.add(".".join(path))
+            self._note_empty(path)
         elif self._has_data:
-            self._report.data[name] = value
+            self._found.data[name] = value
+
+    def _note_empty(self, path: Path) -> None:
+        if (
+            path or self._has_series
+        ):  # a step's values come from several sources, and some give none
+            self._found.empty.add(".".join(path))
 
     def _take_fields(self, fields: list[tuple[Any, Any]], value: Any, path: Path) -> None:
         name = ".".join(path)
@@ -152,7 +156,7 @@ class PartsReader:
                 f"Return it as a table, such as pandas.DataFrame({name}.items()). {OR_NAME_RESULTS}"
             )
         if not fields or (isinstance(value, defaultdict) and value.default_factory is list):
-            self._report.empty.add(name)
+            self._note_empty(path)
         n_before = len(self._metrics)
         for key, part in fields:
             # Stored hashes cover the name of a number at the top level: its key as Python prints it.
@@ -164,7 +168,7 @@ class PartsReader:
         """Note the metrics since `n_before` as counts, if the values are counters."""
         if all(map(has_type_of_counter, values)):
             names = list(self._metrics)[n_before:] if all(map(is_counter, values)) else None
-            self._report.note_counter(name, names, n_steps if self._has_series else 0)
+            self._found.note_counter(name, names, n_steps if self._has_series else 0)
 
     def _is_indexed(self, dictionary: Mapping[Any, Any]) -> bool:
         """Return whether a dictionary is a table. Its first key stands for all."""
@@ -198,7 +202,7 @@ class PartsReader:
                 f"Return it as a table, such as pandas.Series({name}). {OR_NAME_RESULTS}"
             )
         if isinstance(items[-1], Enum):
-            self._report.categories[name] = str(name_of(items[-1]))
+            self._found.categories[name] = str(name_of(items[-1]))
         self._add_sibling(name, numbers, path, is_ordered=type(items) is Logged)
 
     def _add_sibling(
@@ -213,25 +217,25 @@ class PartsReader:
 
     def _add_series(self, name: str, numbers: list[float]) -> None:
         if isinstance(numbers[-1], Quantity):
-            self._report.units[name] = numbers[-1].unit
+            self._found.units[name] = numbers[-1].unit
             numbers = list(map(float, numbers))
         self._add_metric(name, numbers[-1])
         if len(numbers) <= MAX_SERIES:
-            self._report.series[name] = numbers
+            self._found.series[name] = numbers
 
     def _add_group(self, group: Values) -> None:
         names = group.setdefault("series", [])
         if len(names) > 1 and group["length"] <= MAX_SERIES:
-            group["clocks"] = possible_clocks({name: self._report.series[name] for name in names})
-        self._report.list_groups.append(group)
+            group["clocks"] = possible_clocks({name: self._found.series[name] for name in names})
+        self._found.list_groups.append(group)
 
     def _kept(self, table: Table, path: Path) -> Values:
         """Have a table stored, and return the beginning of its description."""
         name = ".".join(path) or self._whole_name
         if not table.n_rows:
-            self._report.empty.add(".".join(path))
+            self._note_empty(path)
         if self._has_data and table.columns:
-            self._report.returned_tables[name] = table
+            self._found.returned_tables[name] = table
         return {"table": name, "length": table.n_rows}
 
     def _take_table(self, table: Table, value: Any, path: Path) -> None:
@@ -318,14 +322,14 @@ class PartsReader:
             columns = table.columns.items()
             cells = {name_of_key(key): each[0] for key, each in columns if key not in table.unnamed}
         by_label = None if table is None else cells_by_label(_with_totals(table, value))
-        earlier = self._report.metrics_of_tables.setdefault(name, {})
+        earlier = self._found.metrics_of_tables.setdefault(name, {})
         for form, found in (("row", cells), ("labels", by_label)):
             if found is None and (table is None or table.n_rows):
-                self._report.table_columns.update(earlier.get(form, ()))
+                self._found.table_columns.update(earlier.get(form, ()))
             elif found is not None and (form == "row" or cells is None or form in earlier):
                 earlier.setdefault(form, set()).update(self._take_cells(found, path)["cells"])
         if cells is None and table is not None and table.n_rows:
-            self._report.table_columns.update(".".join((*path, str(key))) for key in table.columns)
+            self._found.table_columns.update(".".join((*path, str(key))) for key in table.columns)
 
 
 def _with_totals(table: Table, value: Any) -> Table:

@@ -357,6 +357,7 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
         clocks={name: clock for each in reversed(distinct) for name, clock in each.clocks.items()},
         axes={name: axis for each in reversed(distinct) for name, axis in each.axes.items()},
         after_end=next((each.after_end for each in distinct), None),
+        reports_length=not distinct or any(each.reports_length for each in distinct),
         figures=next((each.figures for each in distinct), {}),
         drawn=chosen.drawn,
     )
