@@ -312,9 +312,14 @@ def _is_own(cell, times):
 
 
 def _without_unsampled_steps(rows):
-    """A line passes over a step without a mean, as it does between two collections."""
-    is_sampled = rows["value"].notna()
-    return rows[is_sampled].reset_index(drop=True) if is_sampled.any() else rows
+    """A line passes over steps without a mean, unless they interrupt equal intervals."""
+    kept = np.flatnonzero(rows["value"].notna()).tolist()
+    gaps = [
+        second + 1
+        for first, second, third, fourth in zip(kept, kept[1:], kept[2:], kept[3:], strict=False)
+        if third - second > second - first == fourth - third
+    ]
+    return rows.iloc[sorted(kept + gaps)].reset_index(drop=True) if kept else rows
 
 
 def _counts_for(cell, category, entry):
