@@ -223,7 +223,8 @@ class _Curves:
     def _mean(self, cell, entry):
         values = self._values(cell, entry)
         if not self.controls:
-            return self._own_estimate(cell, entry).assign(dots=list(values.T))
+            dots = self._values_of_runs(cell, entry)  # also those of a point without a mean
+            return self._own_estimate(cell, entry).assign(dots=list(dots.T))
         control = self.controls[cell]
         if not self.description.is_mean_with_interval:
             both = (self._own_estimate(each, entry) for each in (cell, control))
@@ -233,7 +234,9 @@ class _Curves:
         ratio = estimates.ratio_of(values, control_values)
         if control.parameters == cell.parameters:
             ratio = ratio.assign(low=np.nan, high=np.nan, is_unbounded=False)
-        return ratio.assign(dots=list(_divided(values, control_values).T))
+        return ratio.assign(
+            dots=list(_divided(self._values_of_runs(cell, entry), control_values).T)
+        )
 
     def _share(self, points, entry):
         name = self.description.y[0]
@@ -279,11 +282,14 @@ class _Curves:
         return times_of([*self.layout.cells, *self.controls.values()], entry, self.description)
 
     def _values(self, cell, entry):
+        return of_all_runs(self._values_of_runs(cell, entry))
+
+    def _values_of_runs(self, cell, entry):
         if self.description.has_items:
             return np.concatenate(items_of(cell, entry) or [[np.nan]])[:, np.newaxis]
         formula = self.study.outcomes.get(entry, entry)
         times = self._times(entry)
-        values = of_all_runs(values_of(cell, formula, self.description.x, times))
+        values = values_of(cell, formula, self.description.x, times)
         if self.description.x == CLOCK and self.study.has_samples:  # nothing is known between them
             return np.where(_is_own(cell, times), values, np.nan)
         return values
