@@ -310,6 +310,11 @@ class TimeCourses:
         extra_notes = dict.fromkeys(note for course in courses for note in course.notes)
         rules = {self._runs.extended.get(name) for name in used}
         conditions = {note: rule in rules for rule, note in EXTENDED.items()}
+        # A mean of several points, or a ratio, also ends with the shortest of its points.
+        is_combined = bool(subject.controls or subject.is_pooled.any()) and not lost
+        is_cut |= is_combined and any(
+            np.isnan(each["value"][each["runs"] > 0]).any() for each in numbers
+        )
         conditions |= {CUT: is_cut, THINNED: is_thinned}
         extra_notes |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
         extra_notes |= dict.fromkeys(note for note, holds in conditions.items() if holds)

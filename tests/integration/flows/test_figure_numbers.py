@@ -127,25 +127,27 @@ def test_formulas_and_bands_keep_infinite_runs():
 
 
 def test_run_without_the_event_ranks_after_all_others():
-    outcomes = ("+outcomes.day='first(burnt>5) + 1'", "+outcomes.weeks='day / 7'")
-    # `burnt` passes 5 at step 2, which the fire of seed 0 does not reach.
+    outcomes = ("+outcomes.day='first(burnt>5)'", "+outcomes.weeks='day / 7'")
+    # `burnt` passes 5 at step 3, which the fire of seed 0 does not reach.
     done = run("Fire", range(3), *outcomes)
-    for y, value in {"first(burnt>5)": 2, "day": 3, "weeks": 3 / 7, "2 * day": 6}.items():
+    for y, value in {"first(burnt>5)": 3, "day": 3, "weeks": 3 / 7, "2 * day": 6}.items():
         curve = table_of(done, y=y, kind="ecdf")
         assert (curve["value"].max(), curve["share"].max()) == (value, 2 / 3)
     # Only the longest fire passes 7.
     late = {"x": "point", "y": "first(burnt>7)"}
-    assert table_of(done, **late)["value"].tolist() == [3]
+    assert table_of(done, x="point", y="observed(first(burnt>7))")["value"].tolist() == [4]
     assert table_of(done, **late, estimator="median")["value"].tolist() == [INF]
     assert table_of(done, **late, kind="box")["runs"].tolist() == [3]
     assert done.percentiles(50, 75, metrics=["day"])["value"].tolist() == [3, INF]
-    for y, n_runs in {"last(burnt>5)": 2, "9 - day": 2, "day - first(burnt>3)": 3}.items():
-        assert table_of(done, y=y, kind="ecdf")["runs"].max() == n_runs
+    for y in ("last(burnt>5)", "9 - day"):  # these have no rank for a run without the event
+        with pytest.raises(UserError, match="have no value"):
+            done.plot(y=y, kind="ecdf")
+    assert table_of(done, y="day - first(burnt>3)", kind="ecdf")["runs"].max() == 3
 
 
 def test_caption_over_a_clock_says_that_stopped_runs_keep_their_value():
     for seeds, burnt in (((0, 2), [2, 4, 5, 6]), ((2,), [2, 4, 6, 8])):
-        (table,) = run("Fire", seeds)._tables(Figure(x="time", y="burnt"))
+        (table,) = run("Fire", seeds, "after_end=last")._tables(Figure(x="time", y="burnt"))
         assert table.rows["value"].tolist() == burnt
         assert any("keep their final value" in note for note in table.notes) == (len(seeds) > 1)
 
@@ -179,7 +181,7 @@ def test_solutions_with_adaptive_steps_are_not_combined():
 
 
 def test_mean_ends_with_the_first_log_and_holds_results_of_formulas():
-    done = run("births", [0, 1])
+    done = run("births", [0, 1], "after_end=unknown")
     sizes = table_of(done, x="log.time", y="log.size")
     assert sizes["log.time"].tolist() == [0, 1, 2, 3, 4]
     assert sizes["value"].tolist() == [1, 1.5, 2, 2.5, 3]
@@ -187,12 +189,12 @@ def test_mean_ends_with_the_first_log_and_holds_results_of_formulas():
     by_hand = np.mean([[1, 1, 1, 3 / 4, 4 / 5], [1, 1, 2 / 3, 2 / 3, 2 / 3]], axis=0)
     assert rates["value"].tolist() == pytest.approx(by_hand)
     # An undefined result is not replaced by an earlier one.
-    assert table_of(done, x="log.time", y="1 / log.gap")["runs"].tolist() == [1, 2, 1, 2]
+    assert table_of(done, x="log.time", y="1 / log.gap")["log.time"].tolist() == [2, 4]
 
 
 def test_log_that_ends_at_once_leaves_only_single_runs():
-    done = run("births", [0, 1, 2])
-    with pytest.raises(UserError, match="at a common end"):
+    done = run("births", [0, 1, 2], "after_end=unknown")
+    with pytest.raises(UserError, match="draw single runs with kind: runs"):
         done.plot(x="log.time", y="log.size")
     runs = table_of(done, x="log.time", y="log.size", kind="runs")
     assert runs.groupby("replicate")["log.time"].max().tolist() == [4, 9, 0]

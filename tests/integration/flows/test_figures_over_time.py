@@ -123,6 +123,14 @@ def test_final_values_are_carried_before_ratios_and_formulas():
     assert both.query("is_theory")["mean"].tolist() == list(range(2, 41, 2))
 
 
+def test_mean_of_points_that_end_apart_says_that_it_is_cut():
+    chart = run("Fire", parameters={"crews": [1, 4]}, steps=20, replicates=1).plot(
+        x="step", y="burnt"
+    )
+    assert chart.data["mean"].tolist() == [1, 2, 3, 4, 5]
+    assert "a curve has values only where all its runs have one" in chart.title["subtitle"]
+
+
 def test_each_series_has_its_own_length_and_keeps_its_peak():
     done = run("ward", parameters={"seed": [0, 1]})
     assert done.plot(x="step", y="census").data["mean"].tolist() == [1, 5.5, 2]

@@ -89,6 +89,6 @@ def test_time_course_counts_the_seeds_of_a_draw_as_one_run():
     for row in rows.itertuples():
         runs = results.runs[results.runs["label"] == row.label]
         rates = 20 + runs["parameters.dose"] + runs["parameters.need"] + runs["model_seed"] % 7
-        levels = rates.groupby(runs["draw"]).mean() * (row.step + 1)
+        levels = rates.groupby(runs["draw"]).mean() * row.step
         low, high = stats.t.interval(0.95, 2, levels.mean(), levels.sem())
         assert [row.low, row.mean, row.high] == pytest.approx([low, levels.mean(), high])

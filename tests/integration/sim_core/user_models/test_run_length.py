@@ -337,7 +337,7 @@ def test_intervention_in_an_open_run_shares_its_warm_up():
 
 
 def test_time_course_keeps_the_final_state_of_runs_that_have_ended():
-    ran("-m", "--model", "m.py:Clock", "parameters.end=2,4", ONE, name="course")
+    ran("-m", "--model", "m.py:Clock", "parameters.end=2,4", ONE, "after_end=last", name="course")
     line = quorumlab.load("course").figure(x="step", y="t").axes[0].lines[0]
     assert list(line.get_ydata()) == [1, 2, 2.5, 3]
 
