@@ -38,7 +38,7 @@ from quorumlab.flows.stored.lost_tables import restore_lost_tables
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.extensions import has_lost_results, set_extension_aside
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -133,10 +133,11 @@ def _has_other_settings(session: Session, named: NamedPlan) -> bool:
 
 
 def _debug_advice(session: Session, outcome: Outcome) -> str:
-    first_failed = next((r for r in outcome.results.records if r.state == State.FAILED), None)
-    if first_failed is None or not can_debug(session.config):
+    runs = outcome.results.all_runs
+    failed = runs[runs.state == State.FAILED.value]
+    if not failed or not can_debug(session.config):
         return ""
-    return f"To debug it: {debug_command(first_failed.run_id, session.workspace.folder)}"
+    return f"To debug it: {debug_command(failed.run_id[0], session.workspace.folder)}"
 
 
 def _give_up_extension(
@@ -253,15 +254,15 @@ def expect_finished(outcome: Outcome) -> Outcome:
 
 def _why_unfinished(outcome: Outcome) -> str:
     counts = outcome.counts
-    records = whole_runs(outcome.results.records)
+    runs = outcome.results.all_runs.whole
     parts = [f"{counts[s]} {s}" for s in (State.FAILED, State.QUARANTINED) if counts[s]]
-    is_damaged = any(is_damage(r.state, r.error) for r in records)
+    is_damaged = any(map(is_damage, runs.state, runs.error, strict=True))
     advice = f"To {'restore a quarantined' if is_damaged else 'repeat a failed'} run: quorumlab replay RUN"
     if counts[State.FAILED]:
         advice = f"For the output and files of a run: quorumlab logs RUN. {advice}"
     if counts[State.QUARANTINED] and not (counts[State.FAILED] or is_damaged):
         advice = "validation.html in the experiment's folder lists all failures"
-    if n_left := sum(record.state not in ENDED for record in records):
+    if n_left := sum(state not in ENDED for state in runs.state):
         parts.append(f"{n_left} not run")
         advice = f"To run them all: quorumlab resume {outcome.name}"
         if counts["failed"] and not counts["finished"]:
@@ -269,27 +270,26 @@ def _why_unfinished(outcome: Outcome) -> str:
                 "The first runs of every point failed in the same way. If the others would not, "
                 f"run them with: quorumlab resume {outcome.name}"
             )
-    if _fail_only_with_large_seeds(records):
+    if _fail_only_with_large_seeds(runs):
         advice = (
             "Only runs with a seed of 2^31 or more have failed. If that is too large for the model, "
             f"as for R or Java, set seed_type=int31. {advice}"
         )
-    first_with_error = next((r for r in records if r.error), None)
     reason = ""
-    if first_with_error is not None and first_with_error.error:
-        first_line = first_with_error.error.partition("\n")[0]
-        if "exit code" in first_line and (printed := last_printed_error(first_with_error.error)):
+    if with_error := runs[runs.error.astype(bool)]:
+        error = with_error.error[0]
+        first_line = error.partition("\n")[0]
+        if "exit code" in first_line and (printed := last_printed_error(error)):
             first_line += f" ({printed})"
-        reason = (
-            f"; first: run {first_with_error.run_id[:12]} ({first_with_error.label}): {first_line}"
-        )
+        reason = f"; first: run {with_error.run_id[0][:12]} ({with_error.label[0]}): {first_line}"
     summary = ", ".join(parts) or "validation refused"
     return f"{summary} of {counts['planned']} runs{reason.removesuffix('.')}. {advice}"
 
 
-def _fail_only_with_large_seeds(records: Sequence[RunRecord]) -> bool:
+def _fail_only_with_large_seeds(runs: Runs) -> bool:
     """Return whether a program has failed with all its large seeds, and with no small one."""
-    failed = [run for run in records if run.state == State.FAILED]
-    large = [run for run in records if run.state in ENDED and (run.model_seed or 0) >= 2**31]
-    has_exited = all("exit code" in (run.error or "") for run in failed)
-    return bool(failed) and has_exited and failed == large
+    ended = runs[runs.has_ended]
+    has_failed = ended.state == State.FAILED.value
+    is_large = [(seed or 0) >= 2**31 for seed in ended.model_seed]
+    has_exited = all("exit code" in (error or "") for error in ended.error[has_failed])
+    return any(is_large) and has_exited and has_failed.tolist() == is_large

@@ -104,7 +104,7 @@ def runs_by_factors(ledger: Ledger, name: str) -> pd.DataFrame:
     """Return the runs of an experiment for a reader, with a column for each factor."""
     runs = run_table(ledger, name).loc[:, :"error"]
     runs["run"] = runs["run"].str[:12]
-    names = Names.of(collect_results(ledger, name, with_series=False).records)
+    names = Names.of(collect_results(ledger, name, with_series=False).all_runs)
     places = runs["point"].map(names.places)
     for column, factor in enumerate(names.factors, 1):
         values = factor.values if factor.is_number else list(map(factor.text, factor.values))

@@ -56,7 +56,6 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.conclusion import stored_findings, stored_results
 from quorumlab.sim_core.results.outcomes.named import results_with_two_lengths
-from quorumlab.sim_core.results.records.record import whole_runs
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.same_run import Agreement
@@ -166,7 +165,7 @@ def _redraw_figures(
     place = Path(REDRAWN, experiment.name)
     findings, results = stored_findings(ledger, experiment)
     source = source_of(findings, results, ledger, config, partial(steps_in_parts, ledger))
-    counts = len(whole_runs(source.finished)), len(whole_runs(source.runs))
+    counts = len(source.finished.whole), len(source.runs.whole)
     origin = origin_of(experiment, config, ledger.workspace, counts).in_a_line
     figures = draw_figures(config, source, experiment.name, ledger.workspace, origin)
     figures.write(place.absolute())
@@ -218,7 +217,7 @@ def _find_faults(
         yield f"{name}: runs.parquet and the ledger list different runs"
         return
     is_earlier = not has_current_stamp(experiment.config)
-    reread = results_with_two_lengths(results.records) if is_earlier else set()
+    reread = results_with_two_lengths(results.all_runs) if is_earlier else set()
     for column in runs.select_dtypes("number").columns.intersection(table.columns):
         try:
             pd.testing.assert_series_equal(

@@ -21,11 +21,11 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.results.outcomes.expressions import expect_named
-from quorumlab.sim_core.results.records.record import metric_names, whole_runs
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.slices import Where, in_words
-from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
@@ -81,6 +81,7 @@ def compare_against(
     experiments = [find_experiment(ledger, name) for name in (old, new)]
     metrics, notes = with_tables(ledger, [old, new], metrics, group)
     results = collect_results(ledger, new, metrics=metrics).as_given().within(where or {})
+    after = results.all_runs
     stored_question = Question.of(readable_config(experiments[1]))
     question = replace(
         stored_question,
@@ -89,11 +90,11 @@ def compare_against(
         smallest=parse_smallest(smallest_effect, stored_question.smallest.relative),
         is_deterministic=deterministic or stored_question.is_deterministic,
     )
-    changes = changes_since(ledger, old, new, results.records, question, where=where)
-    all_records = [*changes.before, *results.records]
+    changes = changes_since(ledger, old, new, after, question, where=where)
+    all_runs = Runs.joined([changes.before, after])
     partners = changes.regression.partners
-    expect_named(ledger, all_records, metrics)
-    expect_known("metric", directed(metrics), metric_names(all_records))
+    expect_named(ledger, all_runs, metrics)
+    expect_known("metric", directed(metrics), all_runs.names)
     if not partners:
         raise UserError(
             f"{old} has none of the points of {new}: {some(results.labels)}. To put all points side "
@@ -103,7 +104,7 @@ def compare_against(
         f"{e.name} has not ended, so this may change" for e in experiments if e.state not in ENDED
     ]
     findings = changes.findings
-    warnings = run_warnings(results.records, is_exact=question.is_deterministic)
+    warnings = run_warnings(after, is_exact=question.is_deterministic)
     if where:
         notes.append(f"This is about the points where {in_words(where)}.")
     answer = replace(findings.answer, notes=(*findings.answer.notes, *notes))
@@ -111,19 +112,10 @@ def compare_against(
     show_findings(findings, console, has_heading=True)
     if html_file is not None:
         origins = [
-            origin_of(
-                e,
-                readable_config(e),
-                ledger.workspace,
-                (sum(r.state == State.FINISHED for r in runs), len(runs)),
-            )
-            for e, runs in zip(
-                experiments, map(whole_runs, (changes.before, results.records)), strict=True
-            )
+            origin_of(e, readable_config(e), ledger.workspace, (len(runs.finished), len(runs)))
+            for e, runs in zip(experiments, (changes.before.whole, after.whole), strict=True)
         ]
-        page = ReportData(
-            f"{new} against {old}", origins, results.labels, results.records, findings
-        )
+        page = ReportData(f"{new} against {old}", origins, results.labels, after, findings)
         project = project_of(readable_config(experiments[1]), ledger.workspace)
         drawn = draw_changes(changes, project)
         pictures = StudyFigures({"changes": drawn}, []).pictures
@@ -146,7 +138,7 @@ def have_same_points(ledger: Ledger, *names: str) -> bool:
         return False
     old, new = (collect_results(ledger, name, with_series=False) for name in names)
     is_design = has_design(*(find_experiment(ledger, name) for name in names))
-    shared = same_points(old.records, new.records, is_design=is_design)
+    shared = same_points(old.all_runs, new.all_runs, is_design=is_design)
     return 2 * len(shared) > min(len(old.labels), len(new.labels))
 
 

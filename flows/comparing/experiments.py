@@ -31,14 +31,10 @@ from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.named import shared_outcomes
-from quorumlab.sim_core.results.records.record import (
-    PointOrigin,
-    RunRecord,
-    records_where,
-    whole_runs,
-)
+from quorumlab.sim_core.results.records.record import PointFacts
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.results.stored_runs import shared_units
 from quorumlab.sim_core.runs.points.slices import Where
@@ -47,6 +43,7 @@ from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.meanings import directed, merged
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.history.same_outcomes import with_same_outcomes
 from quorumlab.tasks.report.origin import Origin, origin_of
 
 OTHER_VERSION = "other-version"
@@ -104,7 +101,7 @@ def compare_experiments(
     metadata: list[dict[str, Any]] = []
     origins: list[Origin] = []
     labels: list[str] = []
-    records: list[RunRecord] = []
+    parts: list[Runs] = []
     experiments = {name: find_experiment(ledger, name) for name in names}
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
     questions = {name: questions_of(config) for name, config in configs.items()}
@@ -121,15 +118,15 @@ def compare_experiments(
     }
     named_outcomes = merged(results.meanings for results in results_by_name.values()).named
     runs = {
-        name: with_expressions(ledger, results_by_name[name].records, named_outcomes)
+        name: with_expressions(ledger, results_by_name[name].all_runs, named_outcomes)
         for name in names
     }
     for name, experiment in experiments.items():
         results = results_by_name[name]
         seed = configs[name].experiment.seed
         versions = tuple(model_versions(ledger, name))
-        simulated = whole_runs(results.records)
-        counts = sum(r.state == "finished" for r in simulated), len(simulated)
+        simulated = results.all_runs.whole
+        counts = len(simulated.finished), len(simulated)
         origins.append(origin_of(experiment, configs[name], ledger.workspace, counts, versions))
         metadata.append(
             {"name": name, "model_versions": versions, "seed": seed, "points": results.labels}
@@ -137,7 +134,9 @@ def compare_experiments(
         )
         prefix = f"{name}/" if len(names) > 1 else ""
         labels += [prefix + label for label in results.labels]
-        records += _relabelled(questions[name].comparable(runs[name], name), prefix)
+        comparable = questions[name].comparable(runs[name], name)
+        parts.append(comparable.with_points(partial(_with_prefix, prefix)))
+    all_runs = Runs.joined(parts)
     first, *others = (experiment.config for experiment in experiments.values())
     provenance = Project.of(stored_model(first["model"]))
     changes = [
@@ -159,16 +158,12 @@ def compare_experiments(
                 f"the experiments define {outcome} differently. This comparison uses {definition.formula} "
                 "for all of them, with the first experiment's direction"
             )
-    expect_named(ledger, records, requested_metrics)
+    expect_named(ledger, all_runs, requested_metrics)
     if settings.baseline and len(names) > 1:
         settings = settings.model_copy(update={"baseline": f"{names[0]}/{settings.baseline}"})
     stored_question = Question.of(configs[names[0]])
-    selected_records = records_where(records, where or stored_question.where)
-    selected_labels = (
-        list(dict.fromkeys(run.label for run in selected_records))
-        if selected_records is not records
-        else labels
-    )
+    selected = all_runs.where(where or stored_question.where)
+    selected_labels = labels if selected is all_runs else list(selected.points)
     if where and settings.baseline not in selected_labels:
         settings = settings.model_copy(update={"baseline": None})
     question = replace(
@@ -197,13 +192,15 @@ def compare_experiments(
         history = History(ledger, experiments[names[0]], results_by_name[names[0]])
         page = questions[names[0]].answer(history, question)
     else:
-        page = compared(ledger, labels, records, question, configs[names[0]].output.time)
+        if question.leaves_outcomes_open:
+            all_runs = Runs.joined(with_same_outcomes(ledger, parts))
+        page = compared(ledger, labels, all_runs, question, configs[names[0]].output.time)
     report = page.comparison
     title = ", ".join(names)
     assert report is not None
     notes += _check_numbering(runs, report)
-    notes += [*_caveats(selected_records, report), *table_notes]
-    warnings = run_warnings(selected_records, is_exact=question.is_deterministic)
+    notes += [*_caveats(selected, report), *table_notes]
+    warnings = run_warnings(selected, is_exact=question.is_deterministic)
     page = replace(page, warnings=warnings, footnotes=notes)
     if opening:
         console.print(opening, style="dim", markup=False)
@@ -215,57 +212,51 @@ def compare_experiments(
 
         steps_of = partial(steps_in_parts, ledger)
         time = configs[names[0]].output.time
-        source = Source(selected_records, None, ledger, steps_of, time, question.with_bands)
+        source = Source(selected, None, ledger, steps_of, time, question.with_bands)
         figures = draw_defaults(page, source, project_folder(), title, [".png"])
         subject = ReportData(
-            title, origins, selected_labels, selected_records, page, notes=figures.warnings
+            title, origins, selected_labels, selected, page, notes=figures.warnings
         )
         write_report(subject, figures.pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": metadata, "notes": notes}
 
 
-def _check_numbering(runs: Mapping[str, Sequence[RunRecord]], report: Report) -> list[str]:
+def _check_numbering(runs: Mapping[str, Runs], report: Report) -> list[str]:
     """Return a note if the experiments number their steps differently.
 
     Raises:
         UserError: a compared metric depends on that.
     """
-    examples = {name: run for name, own in runs.items() for run in own if run.metrics}
+    examples = {name: own[own.has_result][-1:] for name, own in runs.items() if own.names}
     metrics = dict.fromkeys(each.metric for each in report.verdicts.comparisons)
-    if shifted := renumbered(metrics, [(run.meanings, run.details) for run in examples.values()]):
+    if shifted := renumbered(
+        metrics, [(run.meanings, run.details[0]) for run in examples.values()]
+    ):
         raise UserError(
             f"{listed(shifted)} cannot be compared, because {listed(list(examples))} number their "
             "steps differently. Releases up to 0.9.0 called the first step 0, and ignored a returned "
             "clock. Run the earlier study again, or choose final values with --metric"
         )
-    earlier = [name for name, run in examples.items() if not run.first_step]
+    earlier = [name for name, run in examples.items() if not run.first_step[0]]
     if 0 < len(earlier) < len(examples):
         return [f"the first step is step 0 in {listed(earlier)}, and step 1 in the others"]
     return []
 
 
-def _relabelled(records: Sequence[RunRecord], prefix: str) -> Sequence[RunRecord]:
-    if not prefix:
-        return records
-    examples = {record.label: record for record in records}
-    labels = {label: prefix + label for label in examples}
-    origins = {label: _within(run.origin, prefix) for label, run in examples.items()}
-    return [replace(run, label=labels[run.label], origin=origins[run.label]) for run in records]
-
-
-def _within(origin: PointOrigin, prefix: str) -> PointOrigin:
-    """Return the origin of a point whose name begins with that of its experiment."""
-    if origin.coordinates is None:
-        return origin
-    name = f"{prefix}{origin.coordinates.name}" if origin.coordinates.name else prefix[:-1]
-    coordinates = origin.coordinates.model_copy(update={"name": name, "number": ""})
-    return origin._replace(coordinates=coordinates)
+def _with_prefix(prefix: str, point: PointFacts) -> PointFacts:
+    """Return a point whose label and name begin with a prefix that names its experiment."""
+    origin = point.origin
+    if prefix and origin.coordinates is not None:
+        name = f"{prefix}{origin.coordinates.name}" if origin.coordinates.name else prefix[:-1]
+        coordinates = origin.coordinates.model_copy(update={"name": name, "number": ""})
+        origin = origin._replace(coordinates=coordinates)
+    return replace(point, label=prefix + point.label, origin=origin)
 
 
 def expect_one_version(
     origins: Sequence[Origin],
-    runs: Mapping[str, Sequence[RunRecord]],
+    runs: Mapping[str, Runs],
     *,
     across_versions: bool,
     changes: Sequence[str] = (),
@@ -291,7 +282,7 @@ def expect_one_version(
     for origin in origins:
         for version in origin.model_versions:
             pieces[""][version].add(origin.experiment)
-        for config in {run.point_index: run.config for run in runs[origin.experiment]}.values():
+        for config in (point.config for point in runs[origin.experiment].points.values()):
             for piece, version in (
                 Project.of(stored_model(config["model"])).code_versions(config).items()
             ):
@@ -330,9 +321,11 @@ def with_tables(
         return metrics, []
     from quorumlab.sim_core.results.tables.table_metrics import TableMetrics  # imports pandas
 
-    runs = [r for name in names for r in collect_results(ledger, name, with_series=False).records]
+    runs = Runs.joined(
+        [collect_results(ledger, name, with_series=False).all_runs for name in names]
+    )
     tables = TableMetrics(ledger.workspace, runs)
-    stored = {n for run in runs for n in run.metrics}
+    stored = set(runs.names)
     metrics = metrics if group is None else tables.by_group(metrics, group)
     expressions = {metric: parse_expression(metric) for metric in directed(metrics)}
     series = {
@@ -344,10 +337,10 @@ def with_tables(
     )
 
 
-def _caveats(records: Sequence[RunRecord], report: Report) -> list[str]:
+def _caveats(runs: Runs, report: Report) -> list[str]:
     """Return caveats to print below the comparison."""
     notes = []
-    horizons = {record.horizon for record in records}
+    horizons = set(runs.horizon.tolist())
     if len(horizons) > 1 and OPEN in horizons:
         notes.append("runs that went to their own end are compared with runs of a set length")
     elif len(horizons) > 1:

@@ -21,7 +21,6 @@ from quorumlab.sim_core.inference.caution_kinds import Circumstance
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import ALPHA, Question
 from quorumlab.sim_core.inference.report import compare
-from quorumlab.sim_core.results.records.record import records_where
 from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.meanings import directed
@@ -102,7 +101,7 @@ def compare_table(
         is_deterministic=deterministic,
         percentiles=tuple(percentiles),
         tradeoff=tradeoff,
-        over_draws=any(run.drawn for run in table.runs),
+        over_draws=any(table.runs.drawn),
     )
     report = compare(table.runs, table.labels, question)
     warnings = list(table.warnings)
@@ -130,7 +129,7 @@ def compare_table(
 
 def _filter_runs(table: TableResults, where: Where) -> TableResults:
     try:
-        return replace(table, runs=list(records_where(table.runs, where)))
+        return replace(table, runs=table.runs.where(where))
     except ConfigurationError as error:
         if not error.code.endswith("-factor"):
             raise

@@ -63,7 +63,7 @@ def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
     output = config.output.model_copy(update={"tables": True, "plots": True})
     changes = {"tracking": tracking, "output": output}
     outcome = show_report(name, config.model_copy(update=changes), console)
-    is_running = any(row.state == State.RUNNING for row in outcome.results.records)
+    is_running = State.RUNNING in set(outcome.results.all_runs.state)
     if outcome.state not in ENDED or is_running:
         raise UserError(f"{name} is running again: publish it when it has ended")
     if outcome.publication is None:

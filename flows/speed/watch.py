@@ -40,8 +40,8 @@ from quorumlab.sim_core.inference.changes.speed import ALPHA, Verdict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
@@ -125,12 +125,12 @@ def with_speed(
         has_new_budget = requested != readable_config(last).comparison.timing_seconds
         if not changed and not (has_new_budget and night.speed_held):
             return night
-        records = whole_runs(collect_results(ledger, night.name, with_series=False).records)
+        runs = collect_results(ledger, night.name, with_series=False).all_runs.whole
         references = {
             label: ledger.experiment(night.speed_held.get(label, last.name)) or last
-            for label in {run.label for run in records}
+            for label in runs.points
         }
-    run_seconds = sum(r.stored.wall_seconds for r in records)
+    run_seconds = sum(stored.wall_seconds for stored in runs.stored)
     night_seconds = night.decided_at - tonight.created_at
     seconds = seconds_for_timing(requested, run_seconds, night_seconds)
     if not seconds:
@@ -143,7 +143,7 @@ def with_speed(
         chosen = _choose_points(plan)
         references = {plan.labels[point]: references[plan.labels[point]] for point in chosen}
         with suppress(OutOfTime):
-            watch.time_points(plan, chosen, _shortest_runs(records))
+            watch.time_points(plan, chosen, _shortest_runs(runs))
     except (_NotTimed, UserError, RunFailed) as error:
         # An earlier version that cannot be timed must not stay the reference for good.
         references = {label: references[label] for label in findings.verdicts}
@@ -191,13 +191,15 @@ def _changed_files(old: Version, new: Version) -> set[str]:
     return {name for name, _ in old.meanings.items() ^ new.meanings.items()}
 
 
-def _shortest_runs(records: Sequence[RunRecord]) -> dict[str, float]:
+def _shortest_runs(runs: Runs) -> dict[str, float]:
     """Return the duration of each point's shortest run.
 
     The shortest is used because the first run in each worker also includes loading the model.
     """
-    by_time = sorted(records, key=lambda run: -run.stored.wall_seconds)
-    return {run.label: run.stored.wall_seconds for run in by_time}
+    return {
+        label: min(stored.wall_seconds for stored in own.stored)
+        for label, own in runs.by_point.items()
+    }
 
 
 def _choose_points(plan: Plan) -> list[int]:

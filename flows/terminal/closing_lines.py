@@ -17,7 +17,6 @@ from quorumlab.flows.services.prefect.server import is_temporary
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.results.records.record import metric_names, settings_by_label, whole_runs
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import factor_names, full_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
@@ -39,7 +38,7 @@ def unreported_metrics(outcome: Outcome, session: Session) -> Iterator[str]:
     described = getattr(session.config, "metrics", None)
     if reported and isinstance(described, dict):
         is_open = described.keys() - {*reported}
-        settings = settings_by_label(outcome.results.records) if is_open else {}
+        settings = outcome.results.all_runs.settings if is_open else {}
         # A factor may be described too, for its title and unit.
         factors = {*factor_names(settings)}
         for name in (n for n in described if plain_name(full_name(n, settings)) not in factors):
@@ -54,7 +53,7 @@ def unreported_metrics(outcome: Outcome, session: Session) -> Iterator[str]:
 def closing_lines(outcome: Outcome) -> list[str]:
     """Return summary lines about run states, validation and worker utilisation."""
     counts = outcome.counts
-    records = outcome.results.records
+    runs = outcome.results.all_runs
     validity = "ledger not validated"
     if outcome.validation is not None:
         unmet = (failure["expectation"] for failure in outcome.validation["failed"])
@@ -70,13 +69,13 @@ def closing_lines(outcome: Outcome) -> list[str]:
     lines += map(escape, outcome.conclusion.remarks)
     if not outcome.conclusion.is_sample:
         return lines
-    n_more = len(outcome.results.meanings.beyond_limit(metric_names(records)))
+    n_more = len(outcome.results.meanings.beyond_limit(runs.names))
     if n_more and not (
         outcome.comparison and outcome.comparison.is_sweep
     ):  # the answer for a sweep covers all metrics
         more = counted(n_more, "more metric")
         lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
-    executions = [outcome.effort.on(record.run_id) for record in whole_runs(records)]
+    executions = [outcome.effort.on(run_id) for run_id in runs.whole.run_id]
     if shared := sum(execution.steps_shared for execution in executions):
         simulated = sum(execution.steps_executed for execution in executions)
         lines.append(

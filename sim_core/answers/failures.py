@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.text.causes import cause_of, last_printed_error
 from quorumlab.sim_core.text.messages import counted, shortened, without_logins
 
@@ -14,38 +14,37 @@ MAX_CAUSES_IN_FULL = 100
 MAX_ERROR = 300
 
 
-def failures_of(records: Sequence[RunRecord], *, in_full: bool = False) -> list[str]:
+def failures_of(runs: Runs, *, in_full: bool = False) -> list[str]:
     """Return a sentence for each cause of failure, the most frequent first.
 
     For example: `40 runs failed at 2 points with valves 0: ZeroDivisionError: division by zero (run 24f7e5e0967b)`.
     With `in_full`, the remaining lines of that run's error follow, such as the failing line of the
     model.
     """
-    records = whole_runs(records)
-    by_cause: dict[tuple[str, str], list[RunRecord]] = {}
-    for run in records:
-        if run.error:
-            by_cause.setdefault((run.state, cause_of(run.error)), []).append(run)
-    if not by_cause:
+    runs = runs.whole
+    failed = runs[runs.error.astype(bool)]
+    if not failed:
         return []
-    names = Names.of(records)
+    by_cause = failed.grouped(zip(failed.state, map(cause_of, failed.error), strict=True))
+    names = Names.of(runs)
     groups = sorted(by_cause.values(), key=len, reverse=True)
     max_causes = MAX_CAUSES_IN_FULL if in_full else MAX_CAUSES
-    sentences = [_sentence(runs, names, in_full=in_full) for runs in groups[:max_causes]]
+    sentences = [_sentence(group, names, in_full=in_full) for group in groups[:max_causes]]
     if n_others := sum(map(len, groups[max_causes:])):
         sentences.append(f"other errors in {counted(n_others, 'run')}")
     return sentences
 
 
-def _sentence(runs: Sequence[RunRecord], names: Names, *, in_full: bool) -> str:
-    first = runs[0]
-    error = without_logins(first.error or "")
+def _sentence(runs: Runs, names: Names, *, in_full: bool) -> str:
+    error = without_logins(runs.error[0])
     reason, separator, rest = error.partition("\n")
     if not in_full:
         printed = last_printed_error(error) if "exit code" in reason else ""
         reason = shortened(f"{reason} ({printed})" if printed else reason, MAX_ERROR)
-    where = _where(list(dict.fromkeys(run.label for run in runs)), names)
-    text = f"{counted(len(runs), 'run')} {first.state}{where}: {reason} (run {first.run_id[:12]})"
+    where = _where(list(runs.points), names)
+    text = (
+        f"{counted(len(runs), 'run')} {runs.state[0]}{where}: {reason} (run {runs.run_id[0][:12]})"
+    )
     return text + separator + rest if in_full else text
 
 

@@ -46,7 +46,7 @@ from quorumlab.sim_core.inference.factors import (
 )
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.results.factor_names import names_of
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.text.formatting import enclosed, first_few
 from quorumlab.sim_core.text.math_titles import as_plain
@@ -87,17 +87,17 @@ class Names:
         """The word for a count of runs across points."""
 
     @classmethod
-    def of(cls, records: Sequence[RunRecord], earlier: Earlier | None = None) -> Names:
+    def of(cls, runs: Runs, earlier: Earlier | None = None) -> Names:
         """Return the names of some runs, without titles."""
-        return cls(_points_of(records), earlier=earlier)
+        return cls(points_of(list(runs.points), runs), earlier=earlier)
 
     @classmethod
-    def titled(cls, records: Sequence[RunRecord]) -> Names:
+    def titled(cls, runs: Runs) -> Names:
         """Return the names of some runs, with the titles of their study."""
-        meanings = meanings_of(records)
+        meanings = runs.meanings
         if not meanings.is_described_by_user:  # a model's own titles are for its charts
             meanings = replace(meanings, declared={})
-        return cls(_points_of(records), Words(meanings, names_of(records)))
+        return cls(points_of(list(runs.points), runs), Words(meanings, names_of(runs)))
 
     def factor(self, key: str, text: str | None = None) -> str:
         """Return a factor or an uncertain input for a table. `text` is its usual form, if not the key.
@@ -281,8 +281,3 @@ class Names:
 
 PLAIN = Names()
 """Leaves labels and the names from the code as they are."""
-
-
-def _points_of(records: Sequence[RunRecord]) -> list[PointResult]:
-    examples = {run.label: run for run in records}
-    return points_of(list(examples), list(examples.values()))

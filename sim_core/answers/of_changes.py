@@ -39,9 +39,7 @@ from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.inference.verdicts import FINDINGS, Verdict
 from quorumlab.sim_core.results.means.measurements import is_measured
-from quorumlab.sim_core.results.means.survivors import LOST
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
@@ -64,7 +62,6 @@ NOT_RULED_OUT = "Too few replicates to rule out a change"
 OTHER_UNITS = "Not compared, because their unit has changed"
 UNSETTLED = (Verdict.UNTESTED, Verdict.INCOMPLETE, Verdict.UNDEFINED)
 """The verdicts without a finding that always get a statement."""
-Runs = Sequence[RunRecord]
 
 
 def findings_of_changes(
@@ -105,7 +102,7 @@ def findings_of_changes(
     gaps = list(_gaps(found, before, after, names))
     if not statements:
         scope = ""
-        if n_points < len({run.label for run in after}):
+        if n_points < len(after.points):
             points = "points" if n_points > 1 else "point"
             scope = f" at the {n_points:,} {points} with results in both"
         heading += f". No metric has moved{scope}" if n_points else ". No metric can be compared"
@@ -182,18 +179,22 @@ def _of_others(regression: Regression, ranked: Sequence[str], runs: Runs) -> Ite
         yield Statement("; ".join(parts))
 
 
-def _other_curves(regression: Regression, before: Runs, after: Runs) -> list[str]:
-    """Return the series that end as before, but have a different peak or mean."""
-    old_courses = {
-        (run.label, run.pairing, run.horizon, run.first_step): run.courses for run in before
-    }
+def _paired(regression: Regression, before: Runs, after: Runs) -> tuple[Runs, Runs]:
+    """Return the old and the new runs that have the same point and seed, in the same order."""
+    old_rows = {key: row for row, key in enumerate(zip(before.label, before.pairing, strict=True))}
+    keys = zip(map(regression.partners.get, after.label), after.pairing, strict=True)
+    rows = {row: old_rows[key] for row, key in enumerate(keys) if key in old_rows}
+    return before[list(rows.values())], after[list(rows)]
+
+
+def _other_curves(regression: Regression, was: Runs, now: Runs) -> list[str]:
+    """Return the series that end as before, but have a different peak or mean, in `_paired` runs."""
+    are_alike = (was.horizon == now.horizon) & (was.first_step == now.first_step)
     names = {
         name
-        for run in after
-        for name, old_course in old_courses.get(
-            (regression.partners.get(run.label, ""), run.pairing, run.horizon, run.first_step), {}
-        ).items()
-        if run.courses.get(name, old_course)[:2] != old_course[:2]
+        for old, new in zip(was.courses[are_alike], now.courses[are_alike], strict=True)
+        for name, old_course in old.items()
+        if new.get(name, old_course)[:2] != old_course[:2]
     }
     moved = {name for _, name in regression.moved}
     return sorted(
@@ -351,34 +352,22 @@ def _evidence(comparison: Comparison) -> str:
 
 def _gaps(regression: Regression, before: Runs, after: Runs, names: Names) -> Iterator[str]:
     """Describe the results, points and metrics that only one of the two sets of runs has."""
-    old_states = {(run.label, run.pairing): run.state for run in before}
-    states = [
-        (run, old_states.get((regression.partners.get(run.label, ""), run.pairing)))
-        for run in after
-    ]
+    was, now = _paired(regression, before, after)
     changed = {
-        "now fail": [
-            run.label
-            for run, old_state in states
-            if run.state in LOST and old_state == State.FINISHED
-        ],
-        "no longer fail": [
-            run.label
-            for run, old_state in states
-            if run.state == State.FINISHED and old_state in LOST
-        ],
+        "now fail": now.label[was.is_finished & now.is_lost].tolist(),
+        "no longer fail": now.label[was.is_lost & now.is_finished].tolist(),
     }
     for change, labels in changed.items():
         if len(labels) == 1:
             yield f"1 run {change}s, at {names.some(labels)}"
         elif labels:
             yield f"{len(labels):,} runs {change}, at {names.some([*dict.fromkeys(labels)])}"
-    curves = _other_curves(regression, before, after)
+    curves = _other_curves(regression, was, now)
     if curves:
         yield f"the curve of {some(curves)} has changed before its last step"
     if regression.other_units:
         yield f"{OTHER_UNITS.lower()}: {', '.join(_unit_changes(regression))}"
-    added = {*meanings_of(after).added}
+    added = {*after.meanings.added}
     new_metrics = defined(after) - added
     kept = {*regression.partners.values()}
     old_metrics = {
@@ -389,11 +378,11 @@ def _gaps(regression: Regression, before: Runs, after: Runs, names: Names) -> It
     if regression.lost and not changed["now fail"] and old_metrics <= new_metrics:
         first, *others = _on_lost_values(regression, names)
         yield f"{first}, and {len(others):,} more" if others else first
-    new = dict.fromkeys(run.label for run in after if run.label not in regression.partners)
-    gone = dict.fromkeys(run.label for run in before if run.label not in kept)
+    new = [label for label in after.points if label not in regression.partners]
+    gone = [label for label in before.points if label not in kept]
     alone = {
-        "new points": names.some([*new]),
-        "points that are gone": Names.of(before).some([*gone]),
+        "new points": names.some(new),
+        "points that are gone": Names.of(before).some(gone),
         "new metrics": some(sorted(new_metrics - old_metrics)) if old_metrics else "",
         "metrics that are gone": some(sorted(old_metrics - new_metrics)) if new_metrics else "",
     }

@@ -47,12 +47,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.results.means.survivors import on_lost_runs, on_missing_values
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
-from quorumlab.sim_core.results.records.record import (
-    RunRecord,
-    meanings_of,
-    metric_names,
-    records_where,
-)
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.settings.experiment import TimeConfig
 
@@ -69,7 +64,7 @@ NOT_COMPARED = Answer("Results", (), ())
 def compared(
     ledger: Ledger,
     labels: Sequence[str],
-    records: Sequence[RunRecord],
+    runs: Runs,
     question: Question,
     time: TimeConfig,
     intervals: Sequence[Mapping[str, Interval]] = (),
@@ -79,7 +74,7 @@ def compared(
     Args:
         ledger: The ledger that stores the runs.
         labels: The labels of the points.
-        records: The runs of these points.
+        runs: The runs of these points.
         question: The question, including its baseline and slice.
         time: The time axis of the steps.
         intervals: The intervals of each point by metric, if they are already known.
@@ -87,25 +82,25 @@ def compared(
     Raises:
         UserError: a point or a metric is unknown.
     """
-    if question.leaves_outcomes_open and not meanings_of(records).outcomes:
-        records = with_stored_outcomes(ledger, records)
+    if question.leaves_outcomes_open and not runs.meanings.outcomes:
+        runs = with_stored_outcomes(ledger, runs)
         intervals = ()
     if question.where:  # after the choice of outcomes, so that all slices share them
-        records = records_where(records, question.where)
+        runs = runs.where(question.where)
         intervals = ()
         all_labels = labels
-        labels = list(dict.fromkeys(record.label for record in records))
+        labels = list(runs.points)
         if question.baseline in {*all_labels} - {*labels}:
             raise UserError(
                 f"the baseline {question.baseline} is not among the points where {in_words(question.where)}. "
                 "Choose another baseline, or another slice with --where"
             )
-    report = with_views(compare(records, labels, question), labels, records)
+    report = with_views(compare(runs, labels, question), labels, runs)
     if question.with_bands:
         from quorumlab.sim_core.inference.stored_bands import with_bands  # imports pandas
 
-        report = with_bands(report, ledger, records, time)
-    return of_slice(findings_of_points(labels, records, report, time, intervals), question.where)
+        report = with_bands(report, ledger, runs, time)
+    return of_slice(findings_of_points(labels, runs, report, time, intervals), question.where)
 
 
 def of_slice(found: Findings, where: Where) -> Findings:
@@ -124,7 +119,7 @@ def of_slice(found: Findings, where: Where) -> Findings:
 
 def findings_of_points(
     labels: Sequence[str],
-    records: Sequence[RunRecord],
+    runs: Runs,
     report: Report | None,
     time: TimeConfig | None = None,
     intervals: Sequence[Mapping[str, Interval]] = (),
@@ -133,22 +128,22 @@ def findings_of_points(
 
     Args:
         labels: The labels of the points.
-        records: The runs of these points.
+        runs: The runs of these points.
         report: The comparison of the points, or None if they were not compared.
         time: The time axis of the steps, or None for the default.
         intervals: The intervals of each point by metric, if they are already known.
     """
-    points = point_results(labels, records, intervals)
+    points = point_results(labels, runs, intervals)
     answer = NOT_COMPARED
-    meanings = meanings_of(records)
+    meanings = runs.meanings
     sweep = report.sweep if report else None
     glance = None
     if report is not None:
         answer = _with_settings(answer_of(report, MAX_STATEMENTS, Names(points)), points)
         answer = replace(answer, notes=(*answer.notes, *meanings.notes))
         told = [name for name, column in report.outcomes.columns.items() if column.is_told]
-        in_table = [] if report.question.metrics else meanings.main(metric_names(records))
-        answer = with_withheld_means(answer, records, [*told, *in_table], is_sweep=report.is_sweep)
+        in_table = [] if report.question.metrics else meanings.main(runs.names)
+        answer = with_withheld_means(answer, runs, [*told, *in_table], is_sweep=report.is_sweep)
     if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
         glance = glance_at_view(leading_view(report, sweep), {p.label: p.intervals for p in points})
     layout = sweep.layout if sweep else layout_of(points)
@@ -167,12 +162,12 @@ def findings_of_points(
         from quorumlab.sim_core.figures.charts.views import Views  # slow
         from quorumlab.sim_core.figures.tables.source import Source
 
-        return Views(layout, Source(records, sweep, time=time or TimeConfig(), known_means=means))
+        return Views(layout, Source(runs, sweep, time=time or TimeConfig(), known_means=means))
 
     def figures(source: Source) -> Iterator[DefaultFigure]:
         from quorumlab.sim_core.answers.pictures.of_points import figures_of_points  # slow
 
-        own = replace(source, runs=records, sweep=sweep, known_means=means)
+        own = replace(source, runs=runs, sweep=sweep, known_means=means)
         return figures_of_points(own, layout, report)
 
     return Findings(
@@ -186,20 +181,20 @@ def findings_of_points(
         shapes=partial(shapes_table, sweep, report.views)
         if report and sweep and report.is_sweep
         else None,
-        views=views if layout.factors and any(record.metrics for record in records) else None,
+        views=views if layout.factors and runs.names else None,
     )
 
 
 def with_withheld_means(
-    answer: Answer, records: Sequence[RunRecord], metrics: Sequence[str], *, is_sweep: bool = False
+    answer: Answer, runs: Runs, metrics: Sequence[str], *, is_sweep: bool = False
 ) -> Answer:
     """Add why means of some metrics are missing. That comes first if it concerns the first metric."""
     statements = list(answer.statements)
-    for doubt in on_missing_values(records, metrics):
+    for doubt in on_missing_values(runs, metrics):
         place = 0 if doubt.subjects[0] == metrics[0] else len(statements)
         statements.insert(place, Statement(str(doubt).removesuffix(".")))
     if not is_sweep:  # a sweep describes these points by their factors
-        statements += [Statement(str(doubt).removesuffix(".")) for doubt in on_lost_runs(records)]
+        statements += [Statement(str(doubt).removesuffix(".")) for doubt in on_lost_runs(runs)]
     return replace(answer, statements=tuple(statements))
 
 

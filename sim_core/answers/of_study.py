@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.title_checks import doubts_of_figure, has_titles, title_doubts
+from quorumlab.sim_core.inference.factors import one_run_per_point
 from quorumlab.sim_core.inference.thresholds.found import ANALYSIS as THRESHOLDS
 from quorumlab.sim_core.results.records.categories import category_names, shares_of_category
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names, settings_by_label
 from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import Where, conditions_of
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.sim_core.text.doubts import Doubt
@@ -69,7 +68,7 @@ def source_of(
     results = results.as_given()
     means = dict(zip(results.labels, results.points, strict=True))
     time = config.output.time
-    source = Source(results.records, sweep, ledger, steps_of, time, config.has_bands, means)
+    source = Source(results.all_runs, sweep, ledger, steps_of, time, config.has_bands, means)
     return replace(source, boundaries=found.analyses.get(THRESHOLDS, ()))
 
 
@@ -92,17 +91,16 @@ def _title_doubts(
 ) -> list[Doubt]:
     if not has_titles(config):
         return []
-    runs = results.records
-    finished = list({run.label: run for run in runs if run.state == State.FINISHED}.values())
-    if not finished:
+    runs = results.all_runs
+    if not runs.finished:
         return []
-    settings = settings_by_label(results.records)
     names = _result_names(runs)
-    if not title_doubts(config, settings, names):  # the series cost a query
+    if not title_doubts(config, runs.settings, names):  # the series cost a query
         return []
     from quorumlab.sim_core.results.series.stored_series import stored_series
 
-    return title_doubts(config, settings, [*names, *stored_series(ledger, finished)])
+    series = stored_series(ledger, one_run_per_point(runs.finished))
+    return title_doubts(config, runs.settings, [*names, *series])
 
 
 def unused_titles(figure: Figure, source: Source) -> list[Doubt]:
@@ -113,7 +111,7 @@ def unused_titles(figure: Figure, source: Source) -> list[Doubt]:
     return list(doubts_of_figure(figure, source.settings, names))
 
 
-def _result_names(runs: Sequence[RunRecord]) -> list[str]:
+def _result_names(runs: Runs) -> list[str]:
     categories = category_names(runs)
     shares = [share for name in categories for share in shares_of_category(runs, name)]
-    return [*metric_names(runs), *categories, *shares]
+    return [*runs.names, *categories, *shares]

@@ -20,7 +20,7 @@ withdraw a verdict. The other checks only add a caution to it.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass
 
 import numpy as np
@@ -41,7 +41,7 @@ from quorumlab.sim_core.results.means.measurements import (
     PEAK,
     resources_behind,
 )
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 
 FEW_TIMED_APART = 0.1
 """Up to this share of runs may come from other commands without a caution, as after a retry."""
@@ -125,16 +125,16 @@ def against_pairs(evidence: Evidence) -> Caution | None:
     return ReversedOrder(means)
 
 
-def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Caution]:
+def resource_cautions(runs: Runs, metric: str) -> Iterator[Caution]:
     """Yield why a time or memory measure, or a cost based on one, includes more than the run."""
-    parts = resources_behind(records, metric)
-    if PEAK in parts and any(record.stored.ledger_head for record in records):
+    parts = resources_behind(runs, metric)
+    if PEAK in parts and any(stored.ledger_head for stored in runs.stored):
         yield Circumstance.PEAK_OF_WORKER
     if parts - {PEAK}:
-        n_shared = sum(record.timing.further_steps > 0 for record in records)
+        n_shared = sum(timing.further_steps > 0 for timing in runs.timing)
         if n_shared and parts & {"cpu_seconds", "wall_seconds"}:
-            yield SharedRuns(n_shared, len(records))
-        if _change_in_mid_run(records):
+            yield SharedRuns(n_shared, len(runs))
+        if _change_in_mid_run(runs):
             yield Circumstance.SHARED_STEPS
 
 
@@ -156,7 +156,8 @@ def are_timed_apart(
     return unmatched > FEW_TIMED_APART * n_first * n_second
 
 
-def _change_in_mid_run(records: Sequence[RunRecord]) -> bool:
-    key = point_names(record.config for record in records).change_section
-    sections = (record.config.get(key) for record in records) if key else ()
+def _change_in_mid_run(runs: Runs) -> bool:
+    configs = [point.config for point in runs.points.values()]
+    key = point_names(configs).change_section
+    sections = (config.get(key) for config in configs) if key else ()
     return any(isinstance(section, Mapping) and section.get("step") for section in sections)

@@ -17,7 +17,8 @@ from quorumlab.sim_core.ledger.earlier.coordinates import (
 from quorumlab.sim_core.model_interface.registry import point_names
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.results.means.intervals import Interval, point_intervals
-from quorumlab.sim_core.results.records.record import NO_ORIGIN, PointOrigin, RunRecord
+from quorumlab.sim_core.results.records.record import PointFacts, PointOrigin
+from quorumlab.sim_core.results.runs import Runs, positions
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import is_within, overlap
 from quorumlab.sim_core.runs.points.factor_values import factor_values
@@ -58,19 +59,19 @@ class PointResult:
 
 def point_results(
     labels: Sequence[str],
-    records: Sequence[RunRecord],
+    runs: Runs,
     intervals: Sequence[Mapping[str, Interval]] = (),
 ) -> list[PointResult]:
     """Return each point with its distinguishing settings and its means.
 
-    The means are computed from `records`, unless `intervals` provides them.
+    The means are computed from `runs`, unless `intervals` provides them.
     """
-    runs = {record.label: record for record in records}
-    origins = [runs[label].origin if label in runs else NO_ORIGIN for label in labels]
-    configs = [runs[label].config if label in runs else {} for label in labels]
+    points = [runs.points.get(label) or PointFacts(label) for label in labels]
+    origins = [point.origin for point in points]
+    configs = [point.config for point in points]
     values = factor_values(configs, origins, point_names(configs))
     return points_from(
-        labels, values, origins, intervals or point_intervals(records, labels), names_of(records)
+        labels, values, origins, intervals or point_intervals(runs, labels), names_of(runs)
     )
 
 
@@ -243,14 +244,19 @@ def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> 
     return kept
 
 
-def factors_of_runs(labels: Sequence[str], records: Sequence[RunRecord]) -> list[Factor]:
+def factors_of_runs(labels: Sequence[str], runs: Runs) -> list[Factor]:
     """Return the factors that vary between the points of some runs."""
-    return factors_of(points_of(labels, records))
+    return factors_of(points_of(labels, runs))
 
 
-def points_of(labels: Sequence[str], records: Sequence[RunRecord]) -> list[PointResult]:
+def points_of(labels: Sequence[str], runs: Runs) -> list[PointResult]:
     """Return the points with their settings, and without results."""
-    return point_results(labels, records, [{}] * len(labels))
+    return point_results(labels, runs, [{}] * len(labels))
+
+
+def one_run_per_point(runs: Runs) -> Runs:
+    """Return the last run of each point."""
+    return runs[[rows[-1] for rows in positions(runs.label).values()]]
 
 
 def nearer_baseline(

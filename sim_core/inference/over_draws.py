@@ -40,8 +40,7 @@ from quorumlab.sim_core.inference.verdicts import Verdict, direction_of
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import central_range
 from quorumlab.sim_core.results.means.per_draw import has_several_seeds
-from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 
 FEWEST_FOR_A_VERDICT = 6
@@ -66,14 +65,13 @@ class Uncertainty:
 class Draws:
     """The runs of an experiment with uncertain inputs. Columns have one value for each draw."""
 
-    def __init__(self, records: Sequence[RunRecord]) -> None:
-        """`records` are all runs, with each seed of a draw."""
-        self._records = records
-        self._has_seeds = has_several_seeds(records)
-        self._drawn = {(record.seed, record.draw or 0): record.drawn or {} for record in records}
-        self._draw_of = (
-            {record.pairing: record.draw for record in records} if self._has_seeds else {}
-        )
+    def __init__(self, runs: Runs) -> None:
+        """`runs` are all runs, with each seed of a draw."""
+        self._runs = runs
+        self._has_seeds = has_several_seeds(runs)
+        draws = zip(runs.seed, runs.draw, runs.drawn, strict=True)
+        self._drawn = {(seed, draw or 0): drawn or {} for seed, draw, drawn in draws}
+        self._draw_of = dict(zip(runs.pairing, runs.draw, strict=True)) if self._has_seeds else {}
         self._inputs: dict[tuple[Key, ...], Inputs] = {}
 
     def comparison(self, column: Column, evidence: Evidence, least: float | None) -> Comparison:
@@ -117,7 +115,7 @@ class Draws:
     def _sources(self, metric: str, labels: Sequence[str]) -> tuple[float, float] | None:
         if not self._has_seeds:
             return None
-        point_runs, baseline_runs = values_by_point(self._records, labels, metric).values()
+        point_runs, baseline_runs = values_by_point(self._runs, labels, metric).values()
         differences: dict[int | None, list[float]] = {}
         for key, value in point_runs.items():
             baseline_value = baseline_runs.get(key)
@@ -151,23 +149,18 @@ class Draws:
         return Uncertainty(
             n_draws=self._n_ended_draws(),
             seeds=max(1, len(self._draw_of) // len(self._drawn)),
-            has_own_chance=not any(
-                record.details.get("uses_no_randomness") for record in self._records
-            ),
+            has_own_chance=not any(self._runs.detail("uses_no_randomness")),
             influences=tuple(influences),
             information=tuple(self._information(columns)),
         )
 
     def _n_ended_draws(self) -> int:
         """Return the number of draws. While runs are pending, count those that all points have."""
-        if all(run.state in ENDED for run in self._records):
+        ended = self._runs[self._runs.has_ended]
+        if len(ended) == len(self._runs):
             return len(self._drawn)
-        ended = {
-            (record.label, record.seed, record.draw)
-            for record in self._records
-            if record.state in ENDED
-        }
-        return min(Counter(label for label, *_ in ended).values(), default=1)
+        draws = set(zip(ended.label, ended.seed, ended.draw, strict=True))
+        return min(Counter(label for label, *_ in draws).values(), default=1)
 
     def _information(self, columns: Sequence[Column]) -> Iterator[Information]:
         for column in columns:

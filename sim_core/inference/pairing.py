@@ -29,21 +29,18 @@ the mean of its runs is lower than the baseline's:
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.results.events import Values, is_constant, scale_of
-from quorumlab.sim_core.results.means.survivors import LOST
-from quorumlab.sim_core.results.records.metric_columns import RunMetrics
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Flags, Rows, Runs
 
 MIN_FOR_CORRELATION = 3
 Key = tuple[int, int]
-"""The key that determines the random numbers of a run. See `RunRecord.pairing`."""
-Flags = NDArray[np.bool_]
+"""The key that determines the random numbers of a run. See `Runs.pairing`."""
 Pairs = NDArray[np.intp]
 """`[2, n]`: the indices of the runs that a point and its baseline have in common."""
 
@@ -68,7 +65,8 @@ class RunValues(Mapping[Key, float | None]):
     def of(cls, values: Mapping[Key, float]) -> RunValues:
         """Return the values of runs of which none is lost."""
         places = {key: place for place, key in enumerate(sorted(values))}
-        return cls(places, as_values(map(values.get, places)), np.zeros(len(places), dtype=bool))
+        array = np.array([values[key] for key in places], dtype=np.float64)
+        return cls(places, array, np.zeros(len(places), dtype=bool))
 
     def __getitem__(self, key: Key) -> float | None:
         place = self.places[key]
@@ -96,31 +94,28 @@ class RunValues(Mapping[Key, float | None]):
 class EndedRuns:
     """The finished and the lost runs of some points, in the order of their keys."""
 
-    def __init__(self, records: Iterable[RunRecord], labels: Sequence[str]) -> None:
+    def __init__(self, runs: Runs, labels: Sequence[str]) -> None:
         """Runs of other points are left out."""
-        by_label: dict[str, list[RunRecord]] = {label: [] for label in labels}
-        for record in records:
-            if record.label in by_label and (record.state == "finished" or record.state in LOST):
-                by_label[record.label].append(record)
+        self._is_lost = runs.is_lost
+        by_label: dict[str, dict[Key, int]] = {label: {} for label in labels}
+        for row in np.flatnonzero(runs.has_ended).tolist():
+            if runs.label[row] in by_label:
+                by_label[runs.label[row]][runs.pairing[row]] = row
         known: dict[tuple[Key, ...], dict[Key, int]] = {}
-        self._points: dict[str, tuple[Mapping[Key, int], list[RunMetrics], Flags]] = {}
-        for label, ended in by_label.items():
-            by_key = {run.pairing: run for run in ended}
-            keys = tuple(sorted(by_key))
+        self._points: dict[str, tuple[Mapping[Key, int], Rows]] = {}
+        for label, rows in by_label.items():
+            keys = tuple(sorted(rows))
             if keys not in known:
                 known[keys] = {key: place for place, key in enumerate(keys)}
-            runs = [by_key[key] for key in keys]
-            is_lost = np.array([run.state in LOST for run in runs], dtype=bool)
-            self._points[label] = known[keys], [run.metrics for run in runs], is_lost
+            self._points[label] = known[keys], np.array([rows[key] for key in keys], dtype=np.intp)
 
-    def values(self, metric: str) -> dict[str, RunValues]:
-        """Return a metric at each point."""
-        by_label = {}
-        for label, (places, runs, is_lost) in self._points.items():
-            array = as_values(run.get(metric) for run in runs)
-            array[is_lost] = np.nan
-            by_label[label] = RunValues(places, array, is_lost)
-        return by_label
+    def split(self, values: Values) -> dict[str, RunValues]:
+        """Return a column of all runs by point."""
+        values = np.where(self._is_lost, np.nan, values)
+        return {
+            label: RunValues(places, values[rows], self._is_lost[rows])
+            for label, (places, rows) in self._points.items()
+        }
 
 
 @dataclass(frozen=True)
@@ -152,11 +147,9 @@ class LeftOut:
     """For finished runs: the point in which they lack a partner."""
 
 
-def values_by_point(
-    records: Iterable[RunRecord], labels: Sequence[str], metric: str
-) -> dict[str, RunValues]:
+def values_by_point(runs: Runs, labels: Sequence[str], metric: str) -> dict[str, RunValues]:
     """Return the values of a metric at each point."""
-    return EndedRuns(records, labels).values(metric)
+    return EndedRuns(runs, labels).split(runs.values(metric))
 
 
 def sample(runs: RunValues, baseline: RunValues) -> Observations:
@@ -236,37 +229,29 @@ def _sample(runs: RunValues, baseline: RunValues, common: Pairs) -> Observations
     )
 
 
-def as_values(outcomes: Iterable[float | None]) -> Values:
-    """Return the values of runs as an array, with NaN for a lost run."""
-    return np.array([*outcomes], dtype=np.float64)
-
-
-def left_out(records: Sequence[RunRecord], baseline: str, paired: Container[str]) -> list[LeftOut]:
+def left_out(runs: Runs, baseline: str, paired: Container[str]) -> list[LeftOut]:
     """Return the runs that are not compared, with the reasons.
 
     `paired` holds the labels of the points that are compared in pairs.
     """
-    unfinished: dict[tuple[str, str], list[RunRecord]] = {}
-    for record in records:
-        if record.state != "finished":
-            unfinished.setdefault((record.label, record.state), []).append(record)
+    unfinished = runs[~runs.is_finished]
+    groups = unfinished.grouped(zip(unfinished.label, unfinished.state, strict=True))
     gaps = [
-        LeftOut(label, len(runs), state, next((run.error for run in runs if run.error), None))
-        for (label, state), runs in unfinished.items()
+        LeftOut(label, len(group), state, next(filter(None, group.error), None))
+        for (label, state), group in groups.items()
     ]
-    finished: dict[str, list[RunRecord]] = {}
-    for record in records:
-        if record.state == "finished" and (record.label == baseline or record.label in paired):
-            finished.setdefault(record.label, []).append(record)
+    finished: dict[str, set[Key]] = {}
+    for label, key in zip(runs.finished.label, runs.finished.pairing, strict=True):
+        if label == baseline or label in paired:
+            finished.setdefault(label, set()).add(key)
     return gaps + _without_partner(finished, baseline)
 
 
-def _without_partner(finished: Mapping[str, Sequence[RunRecord]], baseline: str) -> list[LeftOut]:
-    """Return the finished runs whose partner has no result."""
-    baseline_keys = {run.pairing for run in finished.get(baseline, ())}
+def _without_partner(finished: Mapping[str, set[Key]], baseline: str) -> list[LeftOut]:
+    """Return the finished runs whose partner has no result, given the keys of each point."""
+    baseline_keys = finished.get(baseline, set())
     excluded = []
-    for label, point_runs in finished.items():
-        keys = {run.pairing for run in point_runs}
+    for label, keys in finished.items():
         n_common = len(keys & baseline_keys)
         if label == baseline or not n_common:
             continue

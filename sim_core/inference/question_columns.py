@@ -2,13 +2,13 @@
 
 A verdict depends on much more than the values of two points. Whether a constant is exact depends on
 the other metrics, and whether a time counts depends on how it was measured. This module inspects
-the complete records once, and stores such facts in the column. Verdicts, rankings and effects then
+the runs once, and stores such facts in the column. Verdicts, rankings and effects then
 need only the column.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 
 import numpy as np
 
@@ -18,7 +18,6 @@ from quorumlab.sim_core.inference.pairing import (
     EndedRuns,
     Key,
     RunValues,
-    values_by_point,
 )
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.results.means.intervals import (
@@ -33,14 +32,8 @@ from quorumlab.sim_core.results.means.measurements import (
 )
 from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
-from quorumlab.sim_core.results.records.courses import Course
-from quorumlab.sim_core.results.records.record import (
-    RunRecord,
-    meanings_of,
-    metric_names,
-    with_metrics,
-)
 from quorumlab.sim_core.results.records.run_warnings import are_copies
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, directed
@@ -49,14 +42,14 @@ from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.messages import expect_known
 
 
-def metrics_of(records: Sequence[RunRecord], question: Question) -> list[str]:
+def metrics_of(runs: Runs, question: Question) -> list[str]:
     """Return the metrics to compare: the chosen outcomes and the requested metrics, or else the main ones.
 
     Raises:
         UserError: a metric is unknown.
     """
-    known = metric_names(records)
-    meanings = meanings_of(records)
+    known = runs.names
+    meanings = runs.meanings
     asked = directed(question.metrics)
     raced = directed([question.race.metric] if question.race and known else [])
     expect_known("metric", [*asked, *question.smallest.absolute, *question.smallest.shares], known)
@@ -71,28 +64,25 @@ def metrics_of(records: Sequence[RunRecord], question: Question) -> list[str]:
 
 
 def columns_of(
-    records: Sequence[RunRecord], labels: Sequence[str], question: Question, metrics: Sequence[str]
+    runs: Runs, labels: Sequence[str], question: Question, metrics: Sequence[str]
 ) -> Iterator[Column]:
     """Yield a column for each metric.
 
     Args:
-        records: The runs of the experiment.
+        runs: The runs of the experiment.
         labels: The labels of the points that the columns contain.
         question: The options of the comparison.
         metrics: The names of the metrics.
     """
     if not metrics:
         return
-    meanings = meanings_of(records)
-    differ = replicates_differ(records)
+    meanings = runs.meanings
     asked = directed(question.metrics)
     raced = directed([question.race.metric] if question.race else [])
     # Results that differ for one seed, such as timings, do not show that the seed has an effect.
-    has_chance = differ and all(
-        record.details.get("reproducible") is not False for record in records
-    )
-    is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(records)
-    are_identical = are_copies(records)
+    has_chance = replicates_differ(runs) and are_reproducible(runs)
+    is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(runs)
+    are_identical = are_copies(runs)
     priced = _priced(question.tradeoff, meanings)
     # Place 0 gives a metric that the user has named or described its full part of the error rate.
     places = {
@@ -103,41 +93,33 @@ def columns_of(
         for place, outcome in enumerate(meanings.outcomes)
         if not outcome.is_minor
     }
-    ended = EndedRuns(records, labels)
-    with_courses = [record for record in records if record.courses and record.state == "finished"]
+    ended = EndedRuns(runs, labels)
+    with_courses = runs[runs.is_finished & runs.courses.astype(bool)]
     for metric in metrics:
         meaning = meanings.of(metric)
         better = asked.get(metric) or raced.get(metric) or priced.get(metric)
         meaning = meaning._replace(better=better or meaning.better)
-        units = per_measurement(records, metric)
-        measured = is_measured(records, metric)
-        shared = shared_measurements(records, metric)
-        points = (
-            ended.values(metric) if units is records else values_by_point(units, labels, metric)
-        )
+        units = per_measurement(runs, metric)
+        measured = is_measured(runs, metric)
+        shared = shared_measurements(runs, metric)
+        points = (ended if units is runs else EndedRuns(units, labels)).split(units.values(metric))
         # An exact test of events would count copies of one run as independent evidence.
         is_binary = is_binary_metric(units, metric) and not (are_identical and _differ(points))
-        courses: dict[str, dict[Key, Course]] = {}
-        for record in with_courses:
-            if metric in record.courses:
-                courses.setdefault(record.label, {})[record.pairing] = record.courses[metric]
         withheld = {
-            label: runs
-            for label, runs in points.items()
-            if not has_mean(runs.array, metric, meanings)
+            label: own for label, own in points.items() if not has_mean(own.array, metric, meanings)
         }
         yield Column(
             metric,
             meaning,
-            points | {label: runs.without_values() for label, runs in withheld.items()},
+            points | {label: own.without_values() for label, own in withheld.items()},
             question.alpha,
             withheld=withheld,
             is_binary=is_binary and not is_exact,
             has_chance=has_chance,
             is_exact=is_exact and metric not in RESOURCES and not measured,
             are_copies=are_identical and not (is_exact or metric in RESOURCES or measured),
-            cautions=tuple(resource_cautions(records, metric)),
-            courses=courses,
+            cautions=tuple(resource_cautions(runs, metric)),
+            courses=_by_key(with_courses, (own.get(metric) for own in with_courses.courses)),
             outcome=meanings.outcome(metric) or Outcome(metric, metric),
             place=places.get(metric) if meanings.outcomes else 0,
             n_folds=question.n_folds,
@@ -147,11 +129,16 @@ def columns_of(
                 label: sum(map(len, measurements)) / len(measurements)
                 for label, measurements in shared.items()
             },
-            timed_by=_timed_by(records, metric) if measured else {},
-            last_collected=_last_collected(records, labels, metric),
+            timed_by=_timed_by(runs, metric) if measured else {},
+            last_collected=_last_collected(runs, ended, metric),
             is_told=meanings.is_told(metric),
             drawing=meanings.drawing(metric),
         )
+
+
+def are_reproducible(runs: Runs) -> bool:
+    """Return whether no run has been found to give other results for the same seed."""
+    return all(each is not False for each in runs.detail("reproducible"))
 
 
 def _differ(points: Mapping[str, RunValues]) -> bool:
@@ -160,21 +147,27 @@ def _differ(points: Mapping[str, RunValues]) -> bool:
     return len(np.unique(values)) + any(runs.n_lost for runs in points.values()) > 1
 
 
-def _last_collected(
-    records: Sequence[RunRecord], labels: Sequence[str], metric: str
-) -> Mapping[str, RunValues]:
-    if not any(metric in record.details.get(LAST_COLLECTED, ()) for record in records):
+def _last_collected(runs: Runs, ended: EndedRuns, metric: str) -> Mapping[str, RunValues]:
+    collected = runs.detail(LAST_COLLECTED, {})
+    if not any(metric in own for own in collected):
         return {}
-    earlier = with_metrics(records, lambda run: run.details.get(LAST_COLLECTED, {}))
-    return values_by_point(earlier, labels, metric)
+    pairs = zip(collected, runs.values(metric), strict=True)
+    return ended.split(np.array([own.get(metric, at_end) for own, at_end in pairs], dtype=float))
 
 
-def _timed_by(records: Sequence[RunRecord], metric: str) -> dict[str, dict[Key, Hashable]]:
-    commands: dict[str, dict[Key, Hashable]] = {}
-    for record in records if resources_behind(records, metric) - {PEAK} else ():
-        if record.state == "finished":
-            commands.setdefault(record.label, {})[record.pairing] = record.timing.commands
-    return commands
+def _timed_by(runs: Runs, metric: str) -> dict[str, dict[Key, Hashable]]:
+    if not resources_behind(runs, metric) - {PEAK}:
+        return {}
+    return _by_key(runs.finished, (timing.commands for timing in runs.finished.timing))
+
+
+def _by_key[Value](runs: Runs, values: Iterable[Value | None]) -> dict[str, dict[Key, Value]]:
+    """Return a value of each run by label and key. Runs with None are left out."""
+    points: dict[str, dict[Key, Value]] = {}
+    for label, key, value in zip(runs.label, runs.pairing, values, strict=True):
+        if value is not None:
+            points.setdefault(label, {})[key] = value
+    return points
 
 
 def _priced(tradeoff: TradeOffConfig | None, meanings: Meanings) -> dict[str, Direction]:

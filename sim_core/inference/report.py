@@ -35,34 +35,24 @@ from quorumlab.sim_core.inference.factors import (
 )
 from quorumlab.sim_core.inference.findings import Distributions, Outcomes, Report, Verdicts
 from quorumlab.sim_core.inference.judging import judged, smallest_effect_of
-from quorumlab.sim_core.inference.pairing import (
-    left_out,
-    values_by_point,
-)
+from quorumlab.sim_core.inference.pairing import left_out, values_by_point
 from quorumlab.sim_core.inference.question import Question
-from quorumlab.sim_core.inference.question_columns import columns_of, metrics_of
+from quorumlab.sim_core.inference.question_columns import are_reproducible, columns_of, metrics_of
 from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking, rank_points
 from quorumlab.sim_core.inference.significance.holm import Family, holm_with_priority
 from quorumlab.sim_core.inference.sweeps.analysis import sweep_of
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.inference.uncertainty.ranges import Percentile, percentile_of
-from quorumlab.sim_core.inference.verdicts import (
-    EXPLAINED,
-    Verdict,
-)
-from quorumlab.sim_core.results.means.intervals import (
-    point_intervals,
-)
-from quorumlab.sim_core.results.means.measurements import (
-    per_measurement,
-)
+from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict
+from quorumlab.sim_core.results.means.intervals import point_intervals
+from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.means.per_draw import per_draw
 from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.outcomes.choice import suggestions
 from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
+from quorumlab.sim_core.results.runs import Runs, positions
 from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -71,7 +61,7 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.inference.tradeoffs import TradeOff
 
 
-def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Question) -> Report:
+def compare(runs: Runs, labels: Sequence[str], question: Question) -> Report:
     """Return the comparisons of all points, given by their labels, with the baseline.
 
     Raises:
@@ -79,17 +69,17 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     """
     baseline = question.baseline or labels[0]
     expect_known("point", [baseline], labels)
-    runs = records
-    records = per_draw(records)
+    each_seed = runs
+    runs = per_draw(runs)
     draws = None
-    if question.over_draws and all(run.drawn for run in runs):
+    if question.over_draws and all(each_seed.drawn):
         from quorumlab.sim_core.inference.over_draws import Draws
 
-        draws = Draws(runs)
-    columns = list(columns_of(records, labels, question, metrics_of(records, question)))
-    points = points_of(labels, records)
+        draws = Draws(each_seed)
+    columns = list(columns_of(runs, labels, question, metrics_of(runs, question)))
+    points = points_of(labels, runs)
     factors = factors_of(points)
-    sweep = None if draws else _sweep(points, records, columns, question)
+    sweep = None if draws else _sweep(points, runs, columns, question)
     is_sweep = sweep is not None and question.is_about_factors(sweep.layout)
     has_verdicts = question.with_verdicts and (question.lists_verdicts or not is_sweep)
     others = [label for label in labels if label != baseline and has_verdicts]
@@ -129,10 +119,10 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         _ranking_over_draws(column) if draws else _ranking(column, decided, question)
         for column in ([] if question.one_at_a_time else directions)
     )
-    single_point_means = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
+    single_point_means = point_intervals(each_seed, labels)[0] if len(labels) == 1 else {}
     swings = []
     if keys := question.one_at_a_time:
-        settings = {record.label: record.point for record in records}
+        settings = {label: point.values for label, point in runs.points.items()}
         from quorumlab.sim_core.inference.tornado import tornados
 
         swings = [tornado for column in columns for tornado in tornados(column, settings, keys)]
@@ -142,38 +132,38 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         Verdicts(
             baseline,
             comparisons,
-            tuple(left_out(records, baseline, paired)),
-            all(record.details.get("reproducible") is not False for record in records),
+            tuple(left_out(runs, baseline, paired)),
+            are_reproducible(runs),
             nearer_baseline(labels, factors, baseline),
         ),
-        Outcomes(by_metric, tuple(suggestions(records, list(by_metric)))),
+        Outcomes(by_metric, tuple(suggestions(runs, list(by_metric)))),
         Distributions(
             {name: single_point_means[name] for name in by_metric if name in single_point_means},
-            tuple(_percentiles(runs, columns, question)),
+            tuple(_percentiles(each_seed, columns, question)),
         ),
         rankings=tuple(filter(None, rankings)),
         sweep=sweep,
         tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
         tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
         uncertainty=_with_own_chance(draws.summary(columns, baseline), question) if draws else None,
-        warnings=tuple(run_warnings(records, is_exact=question.is_deterministic)),
+        warnings=tuple(run_warnings(runs, is_exact=question.is_deterministic)),
         names=points[0].names,
     )
 
 
 def compare_pairs(
-    runs: Sequence[RunRecord], places: Sequence[tuple[str, str, str]], question: Question
+    runs: Runs, places: Sequence[tuple[str, str, str]], question: Question
 ) -> tuple[Comparison, ...]:
     """Return one family of comparisons, each given by its point, its baseline and its metric.
 
     A comparison whose pairs are all equal could never be significant. It stays out of the family,
     so that it weakens no other test (Tarone 1990).
     """
-    records = per_draw(runs)
+    runs = per_draw(runs)
     needed_metrics = {metric for *_, metric in places}
     metrics = [name for name in directed(question.metrics) if name in needed_metrics]
-    labels = list(dict.fromkeys(record.label for record in records))
-    columns = {column.metric: column for column in columns_of(records, labels, question, metrics)}
+    labels = list(runs.points)
+    columns = {column.metric: column for column in columns_of(runs, labels, question, metrics)}
     columns_and_evidence = [
         (columns[metric], columns[metric].evidence(label, baseline))
         for label, baseline, metric in places
@@ -190,16 +180,14 @@ def compare_pairs(
     )
 
 
-def effects_alone(
-    points: Sequence[PointResult], runs: Sequence[RunRecord], question: Question
-) -> Sweep | None:
+def effects_alone(points: Sequence[PointResult], runs: Runs, question: Question) -> Sweep | None:
     """Return the `sweep` of a report, without the cost of its other parts."""
     return _sweep(points, per_draw(runs), [], question)
 
 
 def _sweep(
     points: Sequence[PointResult],
-    records: Sequence[RunRecord],
+    runs: Runs,
     columns: Sequence[Column],
     question: Question,
 ) -> Sweep | None:
@@ -209,19 +197,19 @@ def _sweep(
     layout = layout_of(points, is_sampled=question.is_sampled)
     if layout is None:
         return None
-    meanings = meanings_of(records)
-    metrics = metrics_of(records, question)
+    meanings = runs.meanings
+    metrics = metrics_of(runs, question)
     if meanings.outcomes:
         metrics = [*(outcome.name for outcome in meanings.outcomes), *metrics]
     elif question.leaves_outcomes_open:
-        metrics += meanings.beyond_limit(metric_names(records))
+        metrics += meanings.beyond_limit(runs.names)
     metrics = list(dict.fromkeys(metrics))
     known = {column.metric: column for column in columns}
     more = [metric for metric in metrics if metric not in known]
     labels = [point.label for point in points]
-    known |= {column.metric: column for column in columns_of(records, labels, question, more)}
+    known |= {column.metric: column for column in columns_of(runs, labels, question, more)}
     ordered = [known[metric] for metric in metrics]
-    return sweep_of(layout, ordered, question.smallest, max(record.horizon for record in records))
+    return sweep_of(layout, ordered, question.smallest, int(runs.horizon.max()))
 
 
 def _ranking_over_draws(column: Column) -> Ranking | None:
@@ -255,21 +243,19 @@ def _tradeoff(
     return tradeoff_of(*goals.values(), has_draws=has_draws, prices=None)
 
 
-def _percentiles(
-    runs: Sequence[RunRecord], columns: Sequence[Column], question: Question
-) -> Iterator[Percentile]:
+def _percentiles(runs: Runs, columns: Sequence[Column], question: Question) -> Iterator[Percentile]:
     """Yield the percentiles of single runs. One run per draw is used, so they are independent."""
     if not question.percentiles:
         return
-    first_runs = {
-        (run.label, run.replicate if run.draw is None else run.draw, run.seed): run
-        for run in reversed(runs)
-    }
+    draws = zip(runs.replicate.tolist(), runs.draw, strict=True)
+    numbers = (replicate if draw is None else draw for replicate, draw in draws)
+    of_draws = positions(zip(runs.label, numbers, runs.seed, strict=True))
+    first_runs = runs[[rows[0] for rows in of_draws.values()]]
     for column in (column for column in columns if not column.is_binary):
-        ranked = with_unreached_as_infinite(list(first_runs.values()), [column.metric])
+        ranked = with_unreached_as_infinite(first_runs, [column.metric])
         units = per_measurement(ranked, column.metric)
         for label, point_runs in values_by_point(units, list(column.points), column.metric).items():
-            if not has_mean(point_runs.array, column.metric, meanings_of(runs)):
+            if not has_mean(point_runs.array, column.metric, runs.meanings):
                 continue
             values = point_runs.array[~np.isnan(point_runs.array)]  # an infinite value has a rank
             for level in question.percentiles:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
 from itertools import groupby
@@ -16,7 +16,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.batches import Batch
 from quorumlab.sim_core.results.series.curves import DrawMeans, Seed, series_behind
@@ -40,9 +40,7 @@ SAMPLED_RUNS = 200
 """A metric is not a series if this many evenly spread runs all have only a single value."""
 
 
-def with_bands(
-    report: Report, ledger: Ledger, records: Sequence[RunRecord], time: TimeConfig
-) -> Report:
+def with_bands(report: Report, ledger: Ledger, runs: Runs, time: TimeConfig) -> Report:
     """Return a report with the bands of its first series.
 
     The bands cover the baseline and the points with the most significant differences.
@@ -50,20 +48,16 @@ def with_bands(
     Args:
         report: The comparison of the experiment.
         ledger: The ledger of the runs.
-        records: The runs.
+        runs: The runs.
         time: The experiment's time settings.
     """
     ranked = (
         comparison.point for comparison in sorted(report.verdicts.comparisons, key=by_p_value)
     )
-    labels = set(
-        list(dict.fromkeys([report.verdicts.baseline, *ranked, *(r.label for r in records)]))[
-            :MAX_POINTS
-        ]
-    )
-    runs = [record for record in runs_of_whole_points(records) if record.label in labels]
+    labels = list(dict.fromkeys([report.verdicts.baseline, *ranked, *runs.points]))[:MAX_POINTS]
+    runs = runs_of_whole_points(runs).of_points(labels)
     stored = stored_series(ledger, runs[:MAX_POINTS])
-    has_cost = meanings_of(records).has_cost
+    has_cost = runs.meanings.has_cost
     metrics = [
         *(comparison.metric for comparison in report.verdicts.comparisons),
         *(report.outcomes.columns if report.is_sweep else ()),
@@ -93,7 +87,7 @@ def _is_total(bands: Bands) -> bool:
 
 def read_bands(
     ledger: Ledger,
-    runs: Sequence[RunRecord],
+    runs: Runs,
     name: str,
     baseline: str,
     alpha: float,
@@ -114,12 +108,10 @@ def read_bands(
     """
     key = stored_series(ledger, runs[:MAX_POINTS])[name]
     column = column_of(key)
-    meanings = meanings_of(runs)
+    meanings = runs.meanings
     steps_of = partial(steps_in_parts, ledger, names={key, meanings.axes.get(key, key)})
     sample = runs[:: max(1, len(runs) // SAMPLED_RUNS)]
-    if all(run.horizon == 1 for run in runs) and not AlignedRuns(
-        steps_of, sample, [column]
-    ).has_steps(column):
+    if (runs.horizon == 1).all() and not AlignedRuns(steps_of, sample, [column]).has_steps(column):
         return None
     aligned = AlignedRuns(steps_of, runs, [column], axes_of(meanings).get(column))
     axis = _axis(aligned, column, time)
@@ -136,9 +128,10 @@ def read_bands(
         )
     draws = DrawMeans(runs)
     means: dict[str, dict[Seed, Values]] = {label: {} for label in points}
-    for run in runs:
-        curve = points[run.label].setdefault(run.pairing, lacking)
-        means[run.label].update(zip(*draws.add(name, [run], curve[np.newaxis]), strict=True))
+    for label, own in runs.by_point.items():
+        curves = np.array([points[label].get(key, lacking) for key in own.pairing])
+        points[label].update(zip(own.pairing, curves, strict=True))
+        means[label].update(zip(*draws.add(name, own, curves), strict=True))
     return bands_of(name, grid, points, means, baseline, alpha, axis)
 
 
@@ -146,7 +139,8 @@ def _axis(aligned: AlignedRuns, column: str, time: TimeConfig) -> TimeAxis:
     """Return the times of a series' clock, or else its steps up to the last that a run may take."""
     if aligned.clock is not None:
         return TimeAxis(aligned.clock, aligned.times.grid, aligned.clock, aligned.times.grid)
-    horizon = max(run.steps if run.horizon == OPEN else run.horizon for run in aligned.records)
+    runs = aligned.records
+    horizon = int(np.where(runs.horizon == OPEN, runs.steps, runs.horizon).max())
     first = 0 if 0 in aligned.steps(column, aligned.labels) else aligned.first_step
     steps = np.arange(first, max(horizon + aligned.first_step, aligned.n_steps))
     return TimeAxis(STEP, steps, time.unit, np.asarray(time.at(steps, aligned.first_step)))
@@ -167,6 +161,6 @@ def _span_means(
     for batch in batches:
         values = np.where(is_own, aligned.values(batch, column, places), np.nan)
         sums.add(values)
-        means.update(zip((run.pairing for run in batch.records), grid.means(values), strict=True))
+        means.update(zip(batch.records.pairing, grid.means(values), strict=True))
     is_partial = grid.means(sums.curve().is_partial.astype(np.float64)) > 0
     return {seed: np.where(is_partial, np.nan, row) for seed, row in means.items()}

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
+import numpy as np
+
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults, collect_results
-from quorumlab.sim_core.results.stored_runs import run_records
+from quorumlab.sim_core.results.runs import Flags, Runs, objects
+from quorumlab.sim_core.results.stored_runs import read_runs
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.points.draws import DRAWN, Drawn
 from quorumlab.sim_core.runs.points.slices import Where
@@ -84,24 +85,23 @@ class History:
     def results(self) -> ExperimentResults:
         """The runs, and the means of each point."""
         found = self._given or collect_results(self.ledger, self.name, with_series=False)
-        if all(record.state != State.QUARANTINED for record in found.records):
+        if not is_quarantined(found.all_runs).any():
             return found
-        return found.with_each_run(_without_invalid_values)
+        return found.with_runs(_without_invalid_values)
 
     @property
-    def records(self) -> list[RunRecord]:
+    def records(self) -> Runs:
         """The runs, by point and replicate."""
-        return self.results.records
+        return self.results.all_runs
 
     @cached_property
     def counts(self) -> list[int]:
         """The number of each point's runs, with or without a result."""
-        counted = Counter(record.point_index for record in self.records)
-        return [counted[index] for index in range(len(self.labels))]
+        return list(map(len, of_each_point(self.records, len(self.labels))))
 
-    def with_records(self, records: Sequence[RunRecord]) -> History:
+    def with_records(self, runs: Runs) -> History:
         """Return the history with the same runs, read with further metrics or in other units."""
-        results = ExperimentResults(list(records), self.experiment.points, self.ledger)
+        results = ExperimentResults(runs, self.experiment.points, self.ledger)
         return History(self.ledger, self.experiment, results)
 
     def with_outcomes(self) -> History:
@@ -122,13 +122,13 @@ class History:
         """Return the history of the runs that the user has asked for. See `ExperimentResults.as_given`."""
         return History(self.ledger, self.experiment, self.results.as_given())
 
-    def records_of(self, replicates: range) -> list[RunRecord]:
+    def records_of(self, replicates: range) -> Runs:
         """Return the runs of some replicates, without reading the others."""
         values = [point["values"] for point in self.experiment.points]
-        found = run_records(
+        found = read_runs(
             self.ledger, self.name, self.labels, values, with_series=False, replicates=replicates
         )
-        return list(map(_without_invalid_values, found))
+        return _without_invalid_values(found)
 
     def lacks(self, asked: Round) -> bool:
         """Return whether a round may add a run."""
@@ -137,7 +137,20 @@ class History:
         return any(n > had for n, had in zip(asked.counts or (), self.counts, strict=False))
 
 
-def _without_invalid_values(record: RunRecord) -> RunRecord:
-    if record.state != State.QUARANTINED:
-        return record
-    return replace(record, metrics=dict.fromkeys(record.metrics), courses={})
+def of_each_point(runs: Runs, n_points: int) -> list[Runs]:
+    """Return the runs of each point in order. A point may have none."""
+    points = runs.grouped(runs.point_index.tolist())
+    no_runs = runs[:0]
+    return [points.get(index, no_runs) for index in range(n_points)]
+
+
+def is_quarantined(runs: Runs) -> Flags:
+    """Return whether each run has failed a check."""
+    return np.asarray(runs.state == State.QUARANTINED.value, dtype=bool)
+
+
+def _without_invalid_values(runs: Runs) -> Runs:
+    is_invalid = is_quarantined(runs)
+    metrics = {name: np.where(is_invalid, np.nan, values) for name, values in runs.metrics.items()}
+    courses = np.where(is_invalid, objects([{}]), runs.courses)
+    return runs.with_metrics(metrics).with_columns(courses=courses)

@@ -17,7 +17,7 @@ from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 
 
 class Questions:
@@ -27,14 +27,14 @@ class Questions:
         self.method = method
         self.config = method.config
 
-    def comparable(self, records: Sequence[RunRecord], name: str) -> Sequence[RunRecord]:
+    def comparable(self, runs: Runs, name: str) -> Runs:
         """Return those runs of the study `name` on which its points can be compared.
 
         Raises:
             ConfigurationError: its runs are no sample.
         """
         del name
-        return records
+        return runs
 
     def answer(self, so_far: History, question: Question) -> Findings:
         """Return what the runs say to a user's own question, with a `comparison`.
@@ -42,10 +42,10 @@ class Questions:
         Raises:
             UserError: the runs cannot be compared, or a point or a metric is unknown.
         """
-        records = self.comparable(so_far.records, so_far.name)
+        runs = self.comparable(so_far.records, so_far.name)
         time = self.config.output.time
-        means = so_far.results.points if records is so_far.records else ()
-        return compared(so_far.ledger, so_far.labels, records, question, time, means)
+        means = so_far.results.points if runs is so_far.records else ()
+        return compared(so_far.ledger, so_far.labels, runs, question, time, means)
 
     def sensitivity(self, so_far: History, metrics: Sequence[str]) -> Findings:
         """Return how much each factor or uncertain input matters, with the document `SENSITIVITY`.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import PurePath
@@ -18,14 +17,14 @@ from quorumlab.sim_core.text.messages import MAX_NAMED, joined
 
 def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
     """Say how many replicates there were, how they were seeded, and what limits them."""
-    records = so_far.records
+    runs = so_far.records
     is_one = len(so_far.labels) == 1
-    counts = span_of(Counter(record.point_index for record in records).values(), "replicate")
+    counts = span_of(map(len, runs.by_point.values()), "replicate")
     text = f"{'We made' if is_one else 'Each point had'} {counts}"
-    if uses_no_randomness(records):
+    if uses_no_randomness(runs):
         yield f"{text}. The model uses no random numbers."
     elif any(
-        r.details.get("reproducible") is False or r.details.get("gets_no_seed") for r in records
+        each.get("reproducible") is False or each.get("gets_no_seed") for each in runs.details
     ):
         yield f"{text}. The model's random numbers were not controlled by a seed."
     elif seeds := config.experiment.seeds:
@@ -33,7 +32,7 @@ def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
         yield f"{text}. The model was given {_seeds_in_words(seeds)}{shared}."
     else:
         shared = ""
-        if not is_one and len({record.seed for record in records}) == 1:
+        if not is_one and len(set(runs.seed)) == 1:
             shared = (
                 ", and replicates with the same number shared their seed (common random numbers)"
             )
@@ -41,7 +40,7 @@ def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
     if config.row_columns:
         columns = joined(config.row_columns)
         yield f"Each run gave results for several values of {columns}, which were compared in pairs."
-    yield from map(as_limitation, limitations(records))
+    yield from map(as_limitation, limitations(runs))
 
 
 def _seeds_in_words(seeds: Sequence[int]) -> str:
@@ -65,7 +64,7 @@ def on_uncertain_inputs(so_far: History, config: ExperimentConfig) -> Iterator[s
         table = PurePath(str(settings.table))
         source = table.name if table.suffix else f"the posterior of the calibration {table.name}"
         sources.append(f"{names} (from {n_rows:,} rows in {source})")
-    n_draws = len({record.draw for record in so_far.records})
+    n_draws = len(set(so_far.records.draw))
     same = ", the same in every scenario" if len(so_far.labels) > 1 else ""
     yield f"Uncertain inputs were {', and '.join(sources)}. We used {n_draws:,} draws{same}, with {span_of([settings.seeds], 'run')} for each."
     yield from map(as_limitation, map(Doubt.from_json, settings.warnings))

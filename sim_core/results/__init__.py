@@ -18,10 +18,10 @@ Terms
 From the ledger to the tables
 -----------------------------
 
-1. `results.collect_results` is the entry point. `stored_runs` creates a `RunRecord` for each run
-   (`records/`), with the expressions and the outcomes that the user has named (`outcomes/`). These are
+1. `results.collect_results` is the entry point. `stored_runs` reads the ledger into the columns of
+   `runs.Runs`, and `lists` chooses what returned lists mean. It then adds columns for the expressions and the outcomes that the user has named (`outcomes/`). These are
    computed from the runs' `series/` and `tables/`. With the setting `within`, each row of a run's
-   table first becomes a record of a point of its own (`tables/rows.py`).
+   table first becomes a run of a point of its own (`tables/rows.py`).
 2. `means/` computes the mean of each point, with its interval. `events` has the exact intervals of
    shares.
 3. If the user has named no outcome, the study's method calls `ExperimentResults.with_outcomes`, which
@@ -30,6 +30,6 @@ From the ledger to the tables
    `views/` select from them, and `columns` decides which one keeps a name that several have.
 
 For example, an epidemic is run at three values of `contacts`, with five replicates each. Step 1
-gives 15 records. In all of them `ill` rises and falls back to 0, so step 3 chooses `max(ill)`. The
+gives 15 runs. In all of them `ill` rises and falls back to 0, so step 3 chooses `max(ill)`. The
 frame then has 15 rows, with the factor `contacts` and the results `ill` and `max(ill)`.
 """

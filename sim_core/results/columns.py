@@ -10,12 +10,11 @@ this from a result of that name. Such a repetition gets no column of its own.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable
 from enum import IntEnum, auto
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.results.runs import Objects, Runs
 from quorumlab.sim_core.settings.metrics.names import PREFIX
 
 
@@ -40,11 +39,11 @@ OFTEN_REPEATED = {Kind.COLLECTED, Kind.SEED, Kind.FACTOR, Kind.PARAMETER}
 
 
 class Column(NamedTuple):
-    """A column, whose values are read only when a table shows them."""
+    """A value for each run, with the name that it has unless another column takes it."""
 
     kind: Kind
     name: str
-    read: Callable[[RunRecord], Any]
+    values: Objects
     key: str = ""
     """The key of a setting, or the name of a result among the metrics of a run."""
 
@@ -54,21 +53,19 @@ class Column(NamedTuple):
         return self.key.partition(".")[0] == "parameters"
 
 
-def named(
-    columns: Iterable[Column], runs: Sequence[RunRecord], taken: Iterable[str] = ()
-) -> dict[str, Column]:
+def named(columns: Iterable[Column], runs: Runs, taken: Iterable[str] = ()) -> dict[str, Column]:
     """Return columns in the given order, under distinct names that are not `taken`."""
     kept = _without_repetitions(columns, runs)
     owners = dict.fromkeys(taken, Kind.RESERVED)
     names = {}
-    for column in sorted(kept, key=lambda column: column.kind):
+    for place, column in sorted(enumerate(kept), key=lambda pair: pair[1].kind):
         name: str | None = column.name
         while name in owners and column.kind is not Kind.RESERVED:
             name = _next_name(column, name, owners[name])
         if name is not None:
             owners[name] = column.kind
-            names[column] = name
-    return {names[column]: column for column in kept if column in names}
+            names[place] = name
+    return {names[place]: kept[place] for place in sorted(names)}
 
 
 def _next_name(column: Column, name: str, owner: Kind) -> str | None:
@@ -86,22 +83,20 @@ def _next_name(column: Column, name: str, owner: Kind) -> str | None:
             return None
 
 
-def _without_repetitions(columns: Iterable[Column], runs: Sequence[RunRecord]) -> list[Column]:
+def _without_repetitions(columns: Iterable[Column], runs: Runs) -> list[Column]:
     """Leave out each column that equals an earlier setting or collected value of the same name."""
     kept = []
     latest: dict[str, Column] = {}
     for column in columns:
         earlier = latest.get(column.name)
-        if earlier and earlier.kind in OFTEN_REPEATED and column.kind is not Kind.PART:
-            finished = (run for run in runs if run.state == State.FINISHED)
-            if all(_cell(earlier, run) == _cell(column, run) for run in finished):
-                continue
+        may_repeat = earlier and earlier.kind in OFTEN_REPEATED and column.kind is not Kind.PART
+        if earlier and may_repeat and _cells(earlier, runs) == _cells(column, runs):
+            continue
         kept.append(column)
         latest[column.name] = column
     return kept
 
 
-def _cell(column: Column, run: RunRecord) -> Any:
-    """Return a run's value, with None in place of NaN."""
-    value = column.read(run)
-    return value if value == value else None
+def _cells(column: Column, runs: Runs) -> list[Any]:
+    """Return the values of the finished runs, with None in place of NaN."""
+    return [cell if cell == cell else None for cell in column.values[runs.is_finished].tolist()]

@@ -11,11 +11,11 @@ parameter with a dot in its own name, such as `birth.rate` in R, also keeps its 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from quorumlab.sim_core.results.records.categories import category_names
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names, plural_of
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.point_values import flatten, plain_name, short_names
 from quorumlab.sim_core.runs.points.slices import PART
 
@@ -43,29 +43,29 @@ class FactorNames:
 PLAIN_NAMES = FactorNames()
 
 
-def names_of(records: Sequence[RunRecord]) -> FactorNames:
+def names_of(runs: Runs) -> FactorNames:
     """Return the names of the factors of some runs."""
-    examples = list({run.label: run for run in records}.values())
-    if not examples:
+    points = list(runs.points.values())
+    if not points:
         return PLAIN_NAMES
-    keys = dict.fromkeys(flatten(examples[0].config))
+    keys = dict.fromkeys(flatten(points[0].config))
     top_level_names: set[str] = set()
-    for run in examples:
-        keys |= dict.fromkeys([*run.point, *(run.drawn or ())])
-        top_level_names.update(run.config.get("parameters", ()))
+    for point, drawn in dict(zip(runs.point, runs.drawn, strict=True)).items():
+        keys |= dict.fromkeys([*point.values, *(drawn or ())])
+        top_level_names.update(point.config.get("parameters", ()))
     parameters = (plain_name(key) for key in keys if key.startswith("parameters."))
     nested = [name for name in parameters if name not in top_level_names]
-    if not (nested or any(run.origin.parts for run in examples)):
-        return FactorNames(of_records=plural_of(examples))
+    if not (nested or any(point.origin.parts for point in points)):
+        return FactorNames(of_records=runs.plural)
     taken = {
         *map(plain_name, keys),
         *top_level_names,
-        *metric_names(records),
-        *category_names(records),
+        *runs.names,
+        *category_names(runs),
     }
     short = short_names([*taken, *OF_FIGURES])
     return FactorNames(
         {name: short[name] for name in nested},
         f"study.{PART}" if PART in taken else PART,
-        plural_of(examples),
+        runs.plural,
     )

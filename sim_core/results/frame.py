@@ -11,20 +11,17 @@ For a sweep over `spread`, two rows are:
     label       replicate ...   spread    ill   max(ill)   winner
     spread-0.2  0               0.2       0.0   41.0       red
     spread-0.4  0               0.4       0.0   77.0       blue
-
-The frame holds no values. It reads them from the records, one column at a time.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from functools import partial
-from operator import attrgetter
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.results.columns import Column, Kind, named
-from quorumlab.sim_core.results.records.categories import categories_of, category_names
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.results.records.categories import category_names, category_values
+from quorumlab.sim_core.results.runs import Objects, Runs, objects
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import PART
 from quorumlab.sim_core.settings.metrics.names import (
@@ -32,7 +29,6 @@ from quorumlab.sim_core.settings.metrics.names import (
     COST,
     RESOURCES,
     own_name,
-    stored_name,
 )
 from quorumlab.sim_core.text.escaping import as_text, fits_one_column
 
@@ -41,71 +37,59 @@ if TYPE_CHECKING:
 
 ABSENT = float("nan")
 """The placeholder for a setting that a run does not have. None is a value of a setting."""
-FIELDS = {
-    "run_id": "run_id",
-    "label": "label",
-    "replicate": "replicate",
-    "draw": "draw",
-    "model_seed": "model_seed",
-    "state": "state",
-    "steps": "steps",
-    "ledger_head": "stored.ledger_head",
-    "ledger_rows": "stored.ledger_rows",
-    "error": "error",
-}
-"""The columns that describe a run, with the attribute of the record that each one shows."""
-LastRows = Mapping[int, Mapping[str, Any]]
-"""The values that the model has collected last in each run, by the run's `number`."""
+FIELDS = ("run_id", "label", "replicate", "draw", "model_seed", "state", "steps")
+OF_LEDGER = ("ledger_head", "ledger_rows")
 
 
-def result_names(records: Sequence[RunRecord]) -> list[str]:
+def result_names(runs: Runs) -> list[str]:
     """Return the metrics and the outcomes of runs, without the candidates that were not chosen."""
-    meanings = meanings_of(records)
-    return [
-        name
-        for name in metric_names(records)
-        if name not in meanings.added or meanings.outcome(name)
-    ]
+    meanings = runs.meanings
+    return [name for name in runs.names if name not in meanings.added or meanings.outcome(name)]
 
 
 class Frame:
     """The columns of some runs, in groups."""
 
-    def __init__(self, records: Sequence[RunRecord], last_rows: LastRows | None = None) -> None:
-        """Find the columns. Collected values are in files, so a view has to ask for them."""
-        self.records = records
-        self.fields = [
-            Column(Kind.RESERVED, name, attrgetter(path))
-            for name, path in FIELDS.items()
-            if name != "draw" or any(run.drawn for run in records)
+    def __init__(self, runs: Runs) -> None:
+        """Select the columns that nearly every table has."""
+        self.runs = runs
+        fields = {name: getattr(runs, name) for name in FIELDS if name != "draw" or any(runs.drawn)}
+        fields |= {name: objects(getattr(each, name) for each in runs.stored) for name in OF_LEDGER}
+        fields["error"] = runs.error
+        self.fields = {name: Column(Kind.RESERVED, name, values) for name, values in fields.items()}
+        self.part: list[Column] = []
+        if any(point.origin.parts for point in runs.points.values()):
+            self.part = [
+                Column(Kind.PART, PART, objects(point.origin.part for point in runs.point))
+            ]
+        varied = [
+            {**point.values, **drawn} if drawn else point.values
+            for point, drawn in zip(runs.point, runs.drawn, strict=True)
         ]
-        has_parts = any(run.origin.parts for run in records)
-        self.part = [Column(Kind.PART, PART, attrgetter("origin.part"))] if has_parts else []
         self.factors = [
-            Column(Kind.FACTOR, plain_name(key), partial(_factor, key), key)
-            for key in _keys((*run.point, *(run.drawn or ())) for run in records)
-        ]
-        self.parameters = [
-            Column(Kind.PARAMETER, name, partial(_parameter, name), f"parameters.{name}")
-            for name in _keys(run.config.get("parameters", ()) for run in records)
-        ]
-        last_rows = last_rows or {}
-        self.collected = [
-            Column(Kind.COLLECTED, name, partial(_collected, last_rows, name))
-            for name in _keys(last_rows.values())
+            Column(Kind.FACTOR, plain_name(key), values, key)
+            for key, values in _by_key(varied).items()
         ]
         self.results = [
-            Column(Kind.RESULT, name, partial(_result, name), name)
-            for name in result_names(records)
+            Column(Kind.RESULT, name, runs.values(name), name) for name in result_names(runs)
         ]
         self.categories = [
-            Column(Kind.CATEGORY, name, partial(_category, name))
-            for name in category_names(records)
+            Column(Kind.CATEGORY, name, objects(category_values(runs, name)))
+            for name in category_names(runs)
+        ]
+
+    @cached_property
+    def parameters(self) -> list[Column]:
+        """All parameters of the model, also those that are factors."""
+        given = [point.config.get("parameters", {}) for point in self.runs.point]
+        return [
+            Column(Kind.PARAMETER, name, values, f"parameters.{name}")
+            for name, values in _by_key(given).items()
         ]
 
     def copies(self) -> set[str]:
         """Return the results such as `metrics.cost` that the runs also have under their own names."""
-        meanings = meanings_of(self.records)
+        meanings = self.runs.meanings
         in_use = {*RESOURCES, *meanings.defined, *([COST] if meanings.has_cost else [])}
         keys = {column.key for column in self.results}
         return {key for key in keys if own_name(key) != key and own_name(key) in keys - in_use}
@@ -116,18 +100,17 @@ class Frame:
 
         values = {
             name: pd.Series(
-                [column.read(run) for run in self.records],
-                dtype=float if column.kind is Kind.RESULT else None,
+                column.values.copy() if column.kind is Kind.RESULT else column.values.tolist()
             )
-            for name, column in named(columns, self.records, taken).items()
+            for name, column in named(columns, self.runs, taken).items()
         }
-        return pd.DataFrame(values, index=pd.RangeIndex(len(self.records)), copy=False)
+        return pd.DataFrame(values, index=pd.RangeIndex(len(self.runs)), copy=False)
 
     def table(self) -> pd.DataFrame:
         """Return the fields, the factors by their keys, and all results."""
-        run_id, label, *fields, error = self.fields
+        run_id, label, *fields, error = self.fields.values()
         factors = [
-            self._in_one_type(factor)._replace(kind=Kind.RESERVED, name=factor.key)
+            _in_one_type(factor)._replace(kind=Kind.RESERVED, name=factor.key)
             for factor in self.factors
         ]
         # `state` becomes `metrics.state` here, which makes its copy redundant.
@@ -136,52 +119,30 @@ class Frame:
         columns = [run_id, label, *factors, *fields, *results, error, *self.categories, *self.part]
         return self.select(columns, taken=COLUMNS)
 
-    def plain_factors(self, present: Collection[str]) -> list[Column]:
-        """Return the factors to add to a table, except those whose name and key it both has."""
-        return [
-            self._in_one_type(factor)
-            for factor in self.factors
-            if factor.name not in present or factor.key not in present
-        ]
+    def identifiers(self, without: Collection[str] = ()) -> pd.DataFrame:
+        """Return the columns of `table` that tell the runs apart, `without` some factors."""
+        keys = [factor.key for factor in self.factors] + ["draw"] * ("draw" in self.fields)
+        free = (key for key in keys if key not in without)
+        return self.table()[["run_id", "label", *free, "replicate", "model_seed"]]
 
-    def _in_one_type(self, factor: Column) -> Column:
-        """Return a factor, with strings as its values if they do not fit a single Parquet type."""
+    def plain_factors(self, taken: Collection[str]) -> pd.DataFrame:
+        """Return the factors by their plain names, and the part, for a table with the columns `taken`.
 
-        def given(run: RunRecord) -> Any:
-            value = factor.read(run)
-            return None if value is ABSENT else value
-
-        if fits_one_column([given(run) for run in self.records]):
-            return factor
-        return factor._replace(read=lambda run: as_text(given(run)))
+        A factor is left out if the table has both its name and its key.
+        """
+        factors = (each for each in self.factors if each.name not in taken or each.key not in taken)
+        return self.select([*map(_in_one_type, factors), *self.part], taken)
 
 
-def _keys(rows: Iterable[Iterable[str]]) -> list[str]:
-    return list(dict.fromkeys(key for row in rows for key in row))
+def _in_one_type(factor: Column) -> Column:
+    """Return a factor, with strings as its values if they do not fit a single Parquet type."""
+    given = [None if value is ABSENT else value for value in factor.values]
+    return (
+        factor if fits_one_column(given) else factor._replace(values=objects(map(as_text, given)))
+    )
 
 
-def _factor(key: str, run: RunRecord) -> Any:
-    if run.drawn and key in run.drawn:
-        return run.drawn[key]
-    return run.point.get(key, ABSENT)
-
-
-def _parameter(name: str, run: RunRecord) -> Any:
-    return run.config.get("parameters", {}).get(name, ABSENT)
-
-
-def _collected(last_rows: LastRows, name: str, run: RunRecord) -> Any:
-    """Return the last collected value, or the run's result if a number was read again later."""
-    value = last_rows.get(run.number, {}).get(name)
-    if not isinstance(value, int | float | None):
-        return value
-    result = run.metrics.get(stored_name(name), value)
-    return value if value == result else result  # an integer or a boolean keeps its type
-
-
-def _result(name: str, run: RunRecord) -> float | None:
-    return run.metrics.get(name)
-
-
-def _category(name: str, run: RunRecord) -> str | None:
-    return categories_of(run).get(name)
+def _by_key(settings: Sequence[Mapping[str, Any]]) -> dict[str, Objects]:
+    """Return a column for each key in the settings of any run."""
+    keys = dict.fromkeys(key for own in settings for key in own)
+    return {key: objects(own.get(key, ABSENT) for own in settings) for key in keys}

@@ -17,11 +17,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from quorumlab.sim_core.results.records.categories import categories_of
+from quorumlab.sim_core.results.records.categories import CATEGORIES
 from quorumlab.sim_core.results.records.chance import replicates_differ
-from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
-from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.records.state_counts import COUNTERS
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.records.stored import ListGroup, list_groups, table_columns
 from quorumlab.sim_core.settings.metrics.expressions import last_of
 from quorumlab.sim_core.settings.metrics.names import RESOURCES, own_name, under_own_names
@@ -44,30 +43,28 @@ class _Choice:
     advice: list[Doubt] = field(default_factory=list)
 
 
-def with_lists_read(records: list[RunRecord], *, advises: bool) -> list[RunRecord]:
+def with_lists_read(runs: Runs, *, advises: bool) -> Runs:
     """Return runs with the names that all of them can have, and with the axes of their series.
 
     `advises` adds a warning about each table whose rows give no outcome unless the study names one.
     """
-    groups = [group for run in records for group in list_groups(run.details)]
-    outgrown = table_columns(run.details for run in records)
+    groups = [group for details in runs.details for group in list_groups(details)]
+    outgrown = table_columns(runs.details)
     if not (groups or outgrown):
-        return records
+        return runs
     choice = _Choice(columns=outgrown)
     _choose_for_tables(groups, choice)
     _choose_for_series(groups, choice)
     meanings = replace(
-        records[0].meanings,
+        runs.meanings,
         clocks=under_own_names(choice.clocks, taken=()),
         axes=under_own_names(choice.axes, taken=()),
         lists=_with_own_names(choice.lists),
         columns=_with_own_names(choice.columns),
     )
     dropped = meanings.columns | _with_own_names(choice.unnamed)
-    runs = without_metrics(records, dropped, renamed=meanings.lists)
-    runs = [replace(run, meanings=meanings) for run in runs]
-    runs[0] = runs[0].with_warnings(choice.advice if advises else [])
-    return runs
+    runs = without_metrics(runs, dropped, renamed=meanings.lists).with_meanings(meanings)
+    return runs.with_warnings(choice.advice if advises else ())
 
 
 def _choose_for_tables(groups: Sequence[ListGroup], choice: _Choice) -> None:
@@ -138,32 +135,26 @@ def _advice(table: str, strings: Sequence[str], series: Sequence[str]) -> Iterat
     )
 
 
-def without_metrics(
-    records: Sequence[RunRecord], names: Collection[str], renamed: Collection[str] = ()
-) -> list[RunRecord]:
+def without_metrics(runs: Runs, names: Collection[str], renamed: Collection[str] = ()) -> Runs:
     """Return the runs without some metrics and categories, and with `last(NAME)` for the `renamed`."""
-    if not (names or renamed):
-        return list(records)
+    kept = {
+        last_of(name) if name in renamed else name: name for name in runs.names if name not in names
+    }
+    changed = runs.with_only_metrics({name: runs.values(stored) for name, stored in kept.items()})
+    if not names:
+        return changed
     # The metrics that remain may be the same in all replicates.
-    note = {"replicates_differ": True} if names and replicates_differ(records) else {}
-    new_names = {name: last_of(name) for name in renamed}
-    columns = MetricColumns()
-    runs = []
-    for run in records:
-        values = as_dict(run.metrics).items()
-        metrics = {new_names.get(name, name): value for name, value in values if name not in names}
-        details = _without_notes(run, names) | note
-        runs.append(replace(run, metrics=columns.add(metrics), details=details))
-    return runs
+    note = {"replicates_differ": True} if replicates_differ(runs) else {}
+    return changed.with_columns(
+        details=(_without_notes(each, names) | note for each in runs.details)
+    )
 
 
-def _without_notes(run: RunRecord, names: Collection[str]) -> dict[str, Any]:
+def _without_notes(stored: Mapping[str, Any], names: Collection[str]) -> dict[str, Any]:
     """Return a run's details without the categories and the counts of these names."""
-    details = dict(run.details)
-    if categories := categories_of(run):
-        details["categories"] = {
-            key: value for key, value in categories.items() if key not in names
-        }
+    details = dict(stored)
+    if categories := details.get(CATEGORIES):
+        details[CATEGORIES] = {key: value for key, value in categories.items() if key not in names}
     counters: Mapping[str, Any] = details.get(COUNTERS, {})
     if counters:
         details[COUNTERS] = {

@@ -6,8 +6,9 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
-from operator import is_
 from typing import TYPE_CHECKING, Any
+
+import numpy as np
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.run_queries import are_stored
@@ -18,11 +19,11 @@ from quorumlab.sim_core.results.means.intervals import (
     shown_metrics,
 )
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, records_where
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.records.units import Units
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import steps_frame, with_settings
-from quorumlab.sim_core.results.stored_runs import run_records
+from quorumlab.sim_core.results.stored_runs import read_runs
 from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import Definition
@@ -40,7 +41,7 @@ class ExperimentResults:
 
     def __init__(
         self,
-        records: list[RunRecord],
+        runs: Runs,
         point_descriptions: list[dict[str, Any]],
         ledger: Ledger,
         points: list[dict[str, Interval]] | None = None,
@@ -49,18 +50,18 @@ class ExperimentResults:
         """Create the results of an experiment.
 
         Args:
-            records: The runs.
+            runs: The runs.
             point_descriptions: The label and values of each point.
             ledger: The ledger, from which steps are read on demand.
             points: The intervals of each point, if already known. By default, they are computed.
             reported: The same results before their outcomes were chosen, if that has happened.
         """
-        self.records = records
+        self.all_runs = runs
         self.point_descriptions = point_descriptions
         self._ledger = ledger
         self._reported = reported
-        self.points = points or point_intervals(records, self.labels)
-        self.meanings = meanings_of(records)
+        self.points = points or point_intervals(runs, self.labels)
+        self.meanings = runs.meanings
 
     @property
     def reported(self) -> ExperimentResults:
@@ -74,21 +75,21 @@ class ExperimentResults:
         """Return the results for an answer, in which each metric has the outcomes that suit it."""
         if self._reported:
             return self
-        records = with_stored_outcomes(self._ledger, self.records)
-        if all(map(is_, records, self.records, strict=True)):
+        runs = with_stored_outcomes(self._ledger, self.all_runs)
+        if runs is self.all_runs:
             return self
-        added = point_intervals(records, self.labels, meanings_of(records).added)
+        added = point_intervals(runs, self.labels, runs.meanings.added)
         points = [
             intervals | added_intervals
             for intervals, added_intervals in zip(self.points, added, strict=True)
         ]
-        return ExperimentResults(records, self.point_descriptions, self._ledger, points, self)
+        return ExperimentResults(runs, self.point_descriptions, self._ledger, points, self)
 
-    def with_each_run(self, change: Callable[[RunRecord], RunRecord]) -> ExperimentResults:
-        """Return the results after a change to each run, with new means."""
-        records = list(map(change, self.records))
-        reported = self._reported and self._reported.with_each_run(change)
-        return ExperimentResults(records, self.point_descriptions, self._ledger, reported=reported)
+    def with_runs(self, change: Callable[[Runs], Runs]) -> ExperimentResults:
+        """Return the results after a change to the runs, with new means."""
+        runs = change(self.all_runs)
+        reported = self._reported and self._reported.with_runs(change)
+        return ExperimentResults(runs, self.point_descriptions, self._ledger, reported=reported)
 
     def within(self, where: Where) -> ExperimentResults:
         """Return the results of the points in a slice, with the points renumbered.
@@ -98,11 +99,11 @@ class ExperimentResults:
         """
         if not where:
             return self
-        runs = records_where(self.records, where)
-        kept = sorted({run.point_index for run in runs})
+        runs = self.all_runs.where(where)
+        kept = sorted(point.index for point in runs.points.values())
         new_indices = {old: new for new, old in enumerate(kept)}
         return ExperimentResults(
-            [replace(run, point_index=new_indices[run.point_index]) for run in runs],
+            runs.with_points(lambda point: replace(point, index=new_indices[point.index])),
             [self.point_descriptions[index] for index in kept],
             self._ledger,
             [self.points[index] for index in kept],
@@ -116,8 +117,8 @@ class ExperimentResults:
         """
         points = self.point_descriptions
         limits = [point.get("given_runs", math.inf) for point in points]
-        runs = [run for run in self.records if run.replicate < limits[run.point_index]]
-        if len(runs) == len(self.records):
+        runs = self.all_runs[self.all_runs.replicate < np.array(limits)[self.all_runs.point_index]]
+        if len(runs) == len(self.all_runs):
             return self
         given = [point for point, limit in zip(points, limits, strict=True) if limit]
         reported = self._reported and self._reported.as_given()
@@ -131,12 +132,12 @@ class ExperimentResults:
     @cached_property
     def names(self) -> list[str]:
         """The metrics and the outcomes, which every table of these results has."""
-        return result_names(self.records)
+        return result_names(self.all_runs)
 
     @property
     def runs(self) -> pd.DataFrame:
         """A new table with a row for each run; see `Frame.table`."""
-        return Frame(self.records).table()
+        return Frame(self.all_runs).table()
 
     @cached_property
     def steps(self) -> pd.DataFrame:
@@ -146,7 +147,7 @@ class ExperimentResults:
             UserError: the runs have been deleted since these results were read.
         """
         self.expect_stored()
-        return with_settings(steps_frame(self._ledger, self.records), self.records)
+        return with_settings(steps_frame(self._ledger, self.all_runs), self.all_runs)
 
     def expect_stored(self) -> None:
         """Check that the ledger still has the runs, since other runs get the numbers of deleted ones.
@@ -155,8 +156,15 @@ class ExperimentResults:
             UserError: the runs or their workspace have been deleted.
         """
         existing_workspace(self._ledger.workspace)
-        runs = {run.number: (run.run_id, _first_claim(run)) for run in self.records}
-        if not are_stored(self._ledger, runs):
+        # A run that has not finished may still begin, or start over.
+        claims = {
+            run.number: (
+                run.run_id,
+                (run.state == State.FINISHED and run.stored.claimed_at) or None,
+            )
+            for run in self.all_runs.each()
+        }
+        if not are_stored(self._ledger, claims):
             raise UserError(
                 "runs of these results have been deleted from the workspace, so their steps cannot be read",
                 advice="Load the experiment again, or run it again if it has been deleted",
@@ -165,17 +173,12 @@ class ExperimentResults:
     @cached_property
     def warnings(self) -> list[Doubt]:
         """The warnings that the runs raise about the results."""
-        return run_warnings(self.reported.records)
+        return run_warnings(self.reported.all_runs)
 
     @property
     def labels(self) -> list[str]:
         """Labels of the points."""
         return [point["label"] for point in self.point_descriptions]
-
-
-def _first_claim(run: RunRecord) -> float | None:
-    """Return when a finished run began. Any other run may still begin, or start over."""
-    return (run.stored.claimed_at or None) if run.state == State.FINISHED else None
 
 
 def collect_results(
@@ -203,7 +206,7 @@ def collect_results(
     assert experiment is not None
     points = experiment.points
     labels, values = ([point[key] for point in points] for key in ("label", "values"))
-    records = run_records(
+    runs = read_runs(
         ledger,
         name,
         labels,
@@ -213,17 +216,16 @@ def collect_results(
         with_series=with_series,
         outcomes=outcomes,
     )
-    return ExperimentResults(records, _points_of_rows(points, records) or points, ledger)
+    return ExperimentResults(runs, _points_of_rows(points, runs) or points, ledger)
 
 
-def _points_of_rows(
-    points: Sequence[Mapping[str, Any]], records: Sequence[RunRecord]
-) -> list[dict[str, Any]]:
+def _points_of_rows(points: Sequence[Mapping[str, Any]], runs: Runs) -> list[dict[str, Any]]:
     """Return the descriptions of the points that `within` has made from the stored ones, if any."""
     described = []
-    for row in {record.label: record for record in records if record.whole}.values():
-        assert row.whole is not None
-        point = {**points[row.whole.point_index], "label": row.label, "values": row.point}
+    for row, whole in (
+        dict(zip(runs.point, runs.simulated, strict=True)).items() if runs.are_rows else ()
+    ):
+        point = {**points[whole.point.index], "label": row.label, "values": row.values}
         point["settings"] = point["settings"] | {"parameters": row.config["parameters"]}
         if row.origin.coordinates:
             point["coordinates"] = row.origin.coordinates.model_dump(mode="json")

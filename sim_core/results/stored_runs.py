@@ -1,7 +1,7 @@
 """Read the runs of an experiment from the ledger, with all their metrics.
 
 The ledger holds only the values that the model has reported, and each run's use of time and memory.
-`run_records` derives everything else on each read, so a user can ask about `max(ill)` without
+`read_runs` derives everything else on each read, so a user can ask about `max(ill)` without
 running anything again. It converts the metrics to common units, evaluates the named outcomes and
 expressions, reads the courses of some runs, and adds `cost`. Thresholds on the cost come last,
 because they depend on the cost.
@@ -9,14 +9,14 @@ because they depend on the cost.
 
 from __future__ import annotations
 
-import math
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from functools import partial
 from itertools import chain
-from typing import Any, NamedTuple
+from typing import Any
 
+import numpy as np
+
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.ledger.earlier.releases import EARLIER_RELEASE, is_before_0_8
 from quorumlab.sim_core.ledger.earlier.results import EarlierNotes, event_log, has_earlier_results
 from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
@@ -32,18 +32,16 @@ from quorumlab.sim_core.results.means.measurements import resources_behind
 from quorumlab.sim_core.results.outcomes.expressions import with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in
 from quorumlab.sim_core.results.outcomes.named import with_named_outcomes
-from quorumlab.sim_core.results.records.courses import Course
-from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.results.records.record import (
+    PointFacts,
     PointOrigin,
     RunRecord,
     Stored,
     Timing,
-    metric_names,
-    plural_of,
 )
 from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import series_of, with_courses
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
@@ -73,12 +71,10 @@ from quorumlab.sim_core.settings.within import SECTION as WITHIN
 from quorumlab.sim_core.text.doubts import Doubt
 
 ROWS_AT_ONCE = 1_000
-INFINITIES = frozenset({math.inf, -math.inf})
-NO_COURSES: Mapping[str, Course] = {}
 
 
 @many_reads()
-def run_records(
+def read_runs(
     ledger: Ledger,
     name: str,
     labels: Sequence[str],
@@ -90,12 +86,12 @@ def run_records(
     replicates: range | None = None,
     rows: Sequence[RunRow] | None = None,
     outcomes: Mapping[str, Definition] | None = None,
-) -> list[RunRecord]:
+) -> Runs:
     """Return the runs of an experiment in order of point and replicate.
 
     The runs have the expressions that the experiment's settings name, the expressions among
     `metrics`, and `length` if a run stopped early. Each metric has the same unit in all runs. With the
-    setting `within`, each row of a run's table has a record of its own (`tables/rows.py`).
+    setting `within`, each row of a run's table counts as a run (`tables/rows.py`).
 
     Args:
         ledger: The ledger that holds the experiment.
@@ -113,7 +109,7 @@ def run_records(
     experiment = ledger.experiment(name)
     rows = ledger.runs_of(name, replicates=replicates) if rows is None else list(rows)
     if experiment is None or not rows:
-        return []
+        return Runs.of(())
     comparison = validated(ComparisonConfig, experiment.config.get("comparison", {}))
     weights = comparison.cost
     settings = named_metrics(experiment.config)
@@ -141,64 +137,56 @@ def run_records(
     )
     doubts = [*units.warnings(), *_doubts_about(experiment, rows)]
     maker = _RecordMaker(experiment, labels, values, units, meanings, comparison)
-    records: list[RunRecord] = []
-    rows.reverse()
-    while rows:  # release the rows in parts, to free memory for the records
-        part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
-        counts = ledger.row_counts({row.id: row.timed_steps for row in part})
-        records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
+    runs = Runs.of(maker.records(ledger, rows), meanings, doubts)
     has_rows = _is_set(experiment, WITHIN)
     if has_earlier_results(experiment.config):
-        records = _with_todays_notes(ledger, records, has_within=has_rows)
-    records = with_all_states(with_lists_read(records, advises=not (defined or has_rows)))
+        runs = _with_todays_notes(ledger, runs, has_within=has_rows)
+    runs = with_all_states(with_lists_read(runs, advises=not (defined or has_rows)))
     if has_rows:
         from quorumlab.sim_core.results.tables.rows import as_rows  # imports pandas
 
-        records = as_rows(ledger.workspace, records, experiment.config[WITHIN])
+        runs = as_rows(ledger.workspace, runs, experiment.config[WITHIN])
 
     # A cost may have outcomes as its parts, and later outcomes may use the cost.
     n_early = _n_before_cost(defined) if weights else len(defined)
     early = dict(list(defined.items())[:n_early])
     late = dict(list(defined.items())[n_early:])
-    records = with_named_outcomes(ledger, records, early)
+    runs = with_named_outcomes(ledger, runs, early)
     after_cost = {COST, *late} if weights else set()
     on_cost = [metric for metric in named if after_cost & _names_used_by(metric)]
-    records = with_expressions(
+    runs = with_expressions(
         ledger,
-        records,
+        runs,
         [metric for metric in (*named, *parts) if metric not in (COST, *late, *on_cost)],
     )
     if with_series:
-        records = with_courses(ledger, records)
+        runs = with_courses(ledger, runs)
     if weights:
-        _add_costs(records, weights)
-        records = with_named_outcomes(ledger, records, late)
-        records = with_expressions(ledger, records, on_cost)
-    return _with_infinities(records)
+        runs = _with_costs(runs, weights)
+        runs = with_named_outcomes(ledger, runs, late)
+        runs = with_expressions(ledger, runs, on_cost)
+    return _with_infinities(runs)
 
 
-def _with_todays_notes(
-    ledger: Ledger, records: list[RunRecord], *, has_within: bool
-) -> list[RunRecord]:
+def _with_todays_notes(ledger: Ledger, runs: Runs, *, has_within: bool) -> Runs:
     """Return runs of a release up to 0.9.0 as `ledger/earlier/results.py` describes them."""
-    known = metric_names(records)
-    calls = [run for run in records if run.horizon == 1 and run.metrics]
-    longest = [max(calls, key=lambda run: run.stored.ledger_rows)] if calls else []
+    calls = runs[(runs.horizon == 1) & runs.has_result]
+    longest = calls[np.argsort([-stored.ledger_rows for stored in calls.stored], kind="stable")[:1]]
     log = [
         group
-        for run, series in series_of(ledger, longest)
-        for group in event_log({name: series[name] for name in run.metrics if name in series})
+        for _, series in series_of(ledger, longest)
+        for group in event_log(
+            {name: series[name] for name in longest.reported[0] if name in series}
+        )
     ]
-    completed, columns = records, dict[str, list[str]]()
-    if any(run.details.get(TABLES) for run in records):
+    completed, columns = runs, dict[str, list[str]]()
+    if any(runs.detail(TABLES)):
         from quorumlab.sim_core.results.tables.lookups import with_all_cells  # imports pandas
 
-        completed, columns = with_all_cells(ledger.workspace, records)
-    notes = EarlierNotes([run.details for run in records], known, columns if calls else {}, log)
-    return [
-        replace(run, details=notes.of(run.details, run.metrics, has_within=has_within))
-        for run in completed
-    ]
+        completed, columns = with_all_cells(ledger.workspace, runs)
+    notes = EarlierNotes(list(runs.details), runs.names, columns if calls else {}, log)
+    of_run = partial(notes.of, has_within=has_within)
+    return completed.with_columns(details=map(of_run, runs.details, runs.reported, strict=True))
 
 
 def _is_set(experiment: Experiment, key: str) -> bool:
@@ -255,24 +243,45 @@ class _RecordMaker:
         self._project = Project.of(model)
         self._seeds_per_draw = config.get("uncertainty", {}).get("seeds", 1)
         self._has_given_seeds = bool(config.get("experiment", {}).get("seeds"))
-        self._columns = MetricColumns()
-        self._points: dict[int, _OfPoint] = {}
+        self._points: dict[int, tuple[PointFacts, dict[str, Any]]] = {}
         self._scales: dict[tuple[Any, ...], Scales] = {}
+        self._warnings: dict[str, tuple[Doubt, ...]] = {}
         self._timings: dict[Timing, Timing] = {}
 
-    def _of_point(self, row: RunRow) -> _OfPoint:
+    def records(self, ledger: Ledger, rows: list[RunRow]) -> Iterator[RunRecord]:
+        """Yield the record of each row. The list is emptied meanwhile, to free its memory."""
+        rows.reverse()
+        while rows:
+            part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
+            counts = ledger.row_counts({row.id: row.timed_steps for row in part})
+            yield from (self._record(row, counts[row.id]) for row in part)
+
+    def _of_point(self, row: RunRow) -> tuple[PointFacts, dict[str, Any]]:
+        """Return a run's point, and all settings of the experiment with that point's values."""
         if row.point not in self._points:
-            self._points[row.point] = _OfPoint(
+            point = PointFacts(
+                self._labels[row.point],
+                row.point,
                 dict(self._values[row.point]),
-                _settings_of(self._experiment, row.point),
                 {key: part for key, part in row.config.items() if key != DRAWN},
                 _origin_of(self._experiment, row.point),
+                self._has_given_seeds,
+                self._is_deterministic,
             )
+            self._points[row.point] = point, _settings_of(self._experiment, row.point)
         return self._points[row.point]
 
-    def record(self, row: RunRow, ledger_rows: int) -> RunRecord:
-        """Return the record of a run that has `ledger_rows` rows in the ledger."""
-        point = self._of_point(row)
+    def _model_warnings(self, details: Mapping[str, Any]) -> tuple[Doubt, ...]:
+        # A stored run may have its warnings about settings apart, under `doubts`.
+        stored = [*details.get("warnings", ()), *details.get("doubts", {}).values()]
+        key = repr(stored)
+        if key not in self._warnings:
+            self._warnings[key] = tuple(map(from_stored, stored))
+        return self._warnings[key]
+
+    def _record(self, row: RunRow, ledger_rows: int) -> RunRecord:
+        point, settings = self._of_point(row)
+        details = self._project.details_for(settings, row.details)
         drawn = row.config.get(DRAWN)
         scales = self._units.scales(row)
         timing = Timing((row.first_timed_by, row.timed_by), row.timed_steps - row.steps_done)
@@ -289,40 +298,22 @@ class _RecordMaker:
         return RunRecord(
             run_id=row.run_key,
             number=row.id,
-            point_index=row.point,
-            label=self._labels[row.point],
-            point=point.values,
-            config=point.without_draw if drawn else row.config,
-            origin=point.origin,
+            point=point,
             replicate=row.replicate,
             seed=row.seed,
-            seed_is_given=self._has_given_seeds,
-            model_seed=self._project.received_seed(point.settings, row.seed, row.replicate),
-            is_deterministic=self._is_deterministic,
+            model_seed=self._project.received_seed(settings, row.seed, row.replicate),
             draw=row.replicate // self._seeds_per_draw if drawn else None,
             drawn=drawn,
             state=row.state.value if isinstance(row.state, State) else row.state,
             error=row.error,
             steps=stored_steps(row.steps_done, row.details),
             horizon=row.horizon,
-            metrics=self._columns.add(_metrics(row, scales, has_cost=self._meanings.has_cost)),
-            meanings=self._meanings,
-            courses=NO_COURSES,
-            details=self._project.details_for(point.settings, row.details),
+            metrics=_metrics(row, scales, has_cost=self._meanings.has_cost),
+            details=details,
+            model_warnings=self._model_warnings(details),
             stored=stored,
             timing=self._timings.setdefault(timing, timing),
         )
-
-
-class _OfPoint(NamedTuple):
-    """The data that the runs of a point share."""
-
-    values: dict[str, Any]
-    settings: dict[str, Any]
-    """All settings of the experiment, with this point's values."""
-    without_draw: dict[str, Any]
-    """The configuration of the point's runs, without the drawn values."""
-    origin: PointOrigin
 
 
 def _origin_of(experiment: Experiment, point: int) -> PointOrigin:
@@ -400,28 +391,19 @@ def _is_drawn(rows: Sequence[RunRow], key: str) -> bool:
     return DRAWN in rows[0].config and any(stored_setting(row.config, key) != first for row in rows)
 
 
-def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
+def _with_infinities(runs: Runs) -> Runs:
     """Return runs with a warning for each infinite metric."""
-    counts = Counter(chain.from_iterable(map(_infinite_metrics, records)))
-    if not counts:
-        return list(records)
-    n_runs = sum(bool(record.metrics) for record in records)
-    warnings = {
-        metric: Doubt(
+    counts = {name: np.isinf(runs.values(name)).sum() for name in runs.names}
+    return runs.with_warnings(
+        Doubt(
             "infinite",
-            f"{metric} is infinite in {count:,} of {n_runs:,} {plural_of(records)}, and so is the mean of each point with such a run",
-            (metric,),
+            f"{name} is infinite in {count:,} of {runs.has_result.sum():,} {runs.plural}, and so is "
+            "the mean of each point with such a run",
+            (name,),
         )
-        for metric, count in counts.items()
-    }
-    return [
-        run.with_warnings([warnings[metric] for metric in _infinite_metrics(run)])
-        for run in records
-    ]
-
-
-def _infinite_metrics(record: RunRecord) -> list[str]:
-    return [name for name, value in as_dict(record.metrics).items() if value in INFINITIES]
+        for name, count in counts.items()
+        if count
+    )
 
 
 def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
@@ -431,24 +413,19 @@ def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
     return from_json(experiment.metrics)
 
 
-def _add_costs(records: list[RunRecord], weights: Mapping[str, float]) -> None:
-    """Add the weighted sum of metrics to each run, in place. It is undefined if any term is."""
-    columns = MetricColumns()
-    resources = {name for name in weights if name != COST and resources_behind(records[:1], name)}
-    for index, record in enumerate(records):
-        if not record.metrics:
-            continue
-        cost = 0.0
-        measured = 0.0
+def _with_costs(runs: Runs, weights: Mapping[str, float]) -> Runs:
+    """Return the runs with the weighted sum of metrics. It is undefined if any term is."""
+    cost = np.zeros(len(runs))
+    measured = np.zeros(len(runs))
+    with np.errstate(over="ignore", invalid="ignore"):  # infinities are values
         for name, price in weights.items():
-            value = record.metrics.get(PREFIX + COST if name == COST else name)
-            if price:
-                cost += price * (math.nan if value is None else value)
-            if value and name in resources:
-                measured += price * value
-        metrics = columns.add({**record.metrics, COST: None if math.isnan(cost) else cost})
-        timing = record.timing._replace(cost=measured) if measured else record.timing
-        records[index] = replace(record, metrics=metrics, timing=timing)
+            term = price * runs.values(PREFIX + COST if name == COST else name) if price else 0.0
+            cost += term
+            if name != COST and resources_behind(runs, name):
+                measured += np.where(np.isnan(term), 0.0, term)
+    parts = zip(runs.timing, measured.tolist(), strict=True)
+    timings = (timing._replace(cost=part) if part else timing for timing, part in parts)
+    return runs.with_metrics({COST: cost}).with_columns(timing=timings)
 
 
 def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:

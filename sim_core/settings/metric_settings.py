@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Mapping
 from typing import Annotated, Any
@@ -94,6 +95,8 @@ def steering_outcomes(config: ExperimentConfig) -> dict[str, str]:
         if name in used or is_priced:
             formulas[f"outcomes.{name}"] = definition.formula
             used.update(parse_formula(definition.formula).operands)
+    if config.after_end and any("[" in name for name in used):  # it extends their windows
+        formulas["after_end"] = json.dumps(config.after_end, sort_keys=True)
     return formulas
 
 

@@ -11,12 +11,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from statistics import median
 
+import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.outcomes.choice import with_outcomes
-from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord
+from quorumlab.sim_core.results.records.record import PointFacts, PointOrigin, RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
@@ -64,7 +66,7 @@ ALL = "all runs"
 class TableResults:
     """The runs in a table, and how it was read."""
 
-    runs: list[RunRecord]
+    runs: Runs
     metrics: list[str]
     seeds: list[str]
     """Columns that pair the runs."""
@@ -76,7 +78,7 @@ class TableResults:
     @property
     def labels(self) -> list[str]:
         """Labels of the points, in order of first appearance."""
-        return list(dict.fromkeys(run.label for run in self.runs))
+        return list(self.runs.points)
 
 
 def results_of_table(cells: Cells, request: Request) -> TableResults:
@@ -107,8 +109,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     needed = dict.fromkeys(passes[m].metric if m in passes else m for m in metrics)
     reduced = reduce_rows(cells, roles, reading, list(needed))
     for name, threshold in passes.items():
-        found = map(threshold.evaluate, reduced.values[threshold.metric])
-        reduced.values[name] = [math.nan if value is None else value for value in found]
+        values = np.array(reduced.values[threshold.metric], dtype=np.float64)
+        reduced.values[name] = threshold.evaluate(values).tolist()
     has_chance = _replicates_differ(reduced.rows, roles.points, results)
     runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
     is_by_point = not request.points or roles.points == ["label"]
@@ -119,7 +121,7 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     if not request.metrics:
         runs = _with_outcomes(runs, cells, roles, reading)
     notes = [f"{reduced.notes[0]}; {_design(runs)}"]
-    told = [outcome.name for outcome in runs[0].meanings.outcomes] or metrics
+    told = [outcome.name for outcome in runs.meanings.outcomes] or metrics
     has_last_values = not reduced.courses.keys().isdisjoint(told)
     how += [*reduced.notes[1:], reduced.on_last_step if has_last_values else ""]
     how = [note for note in how if note]
@@ -168,24 +170,22 @@ def _no_result(cells: Cells, roles: Roles, request: Request) -> UserError:
     )
 
 
-def _with_outcomes(
-    runs: Sequence[RunRecord], cells: Cells, roles: Roles, reading: Reading
-) -> list[RunRecord]:
+def _with_outcomes(runs: Runs, cells: Cells, roles: Roles, reading: Reading) -> Runs:
     """Return the runs with the outcomes that suit their columns. A run's id is its place among the table's runs."""
 
-    def evaluate(names: Sequence[str]) -> list[Metrics]:
+    def evaluate(names: Sequence[str]) -> dict[str, Values]:
         of_steps = [name for name in names if name == LENGTH or parse_expression(name, cells.names)]
         values = reduce_rows(cells, roles, reading, of_steps).values if of_steps else {}
-        rows = ({name: own[int(run.run_id)] for name, own in values.items()} for run in runs)
-        return [
-            {k: None if math.isnan(v) or run.state != "finished" else v for k, v in row.items()}
-            for run, row in zip(runs, rows, strict=True)
-        ]
+        places = list(map(int, runs.run_id))
+        return {
+            name: np.where(runs.is_finished, np.array(own, dtype=np.float64)[places], np.nan)
+            for name, own in values.items()
+        }
 
-    return with_outcomes(runs, evaluate, named_by_us=runs[0].meanings.named)
+    return with_outcomes(runs, evaluate, named_by_us=runs.meanings.named)
 
 
-def _with_draws(runs: Sequence[RunRecord], cells: Cells) -> list[RunRecord]:
+def _with_draws(runs: Runs, cells: Cells) -> Runs:
     """Return the runs of quorumlab's own table with the uncertain inputs that they have drawn.
 
     Raises:
@@ -202,18 +202,16 @@ def _with_draws(runs: Sequence[RunRecord], cells: Cells) -> list[RunRecord]:
     shape = Structure(cells.frame, cells.decimal)
     settings = names[names.index("label") + 1 : names.index("replicate")]
     drawn = [name for name in settings if shape.varies(name, ["label"])] or ["draw"]
-    rows = cells.frame.to_dict("index")
-    return [
-        replace(
-            run,
-            seed=0,
-            replicate=int(float(row["replicate"])),
-            draw=int(float(row["draw"])),
-            drawn={name: _value(row[name]) for name in drawn},
-        )
-        for run in runs
-        for row in [rows[run.number]]
-    ]
+    rows = cells.frame.loc[runs.number]
+    return runs.with_columns(
+        seed=[0] * len(runs),
+        replicate=(int(float(cell)) for cell in rows["replicate"]),
+        draw=(int(float(cell)) for cell in rows["draw"]),
+        drawn=(
+            dict(zip(drawn, map(_value, row), strict=True))
+            for row in rows[drawn].itertuples(index=False, name=None)
+        ),
+    )
 
 
 def _results(
@@ -278,9 +276,9 @@ def _replicates_differ(rows: pd.DataFrame, points: Sequence[str], results: Seque
     return any(shape.varies(n, points) for n in results if not named(layouts.TIMINGS, [n]))
 
 
-def _design(runs: Sequence[RunRecord]) -> str:
+def _design(runs: Runs) -> str:
     """Say how many points there are, with how many runs."""
-    sizes = Counter(run.label for run in runs).values()
+    sizes = Counter(runs.label).values()
     each = (
         n_runs(max(sizes))
         if min(sizes) == max(sizes)
@@ -291,9 +289,7 @@ def _design(runs: Sequence[RunRecord]) -> str:
     )
 
 
-def _runs(
-    reduced: Reduced, roles: Roles, layout: Layout, details: dict[str, bool]
-) -> list[RunRecord]:
+def _runs(reduced: Reduced, roles: Roles, layout: Layout, details: dict[str, bool]) -> Runs:
     scores = named(layout.scores, reduced.values)
     meanings = Meanings(dict.fromkeys(scores, Metric(Direction.HIGHER)), tuple(reduced.values))
     rows = reduced.rows
@@ -302,34 +298,33 @@ def _runs(
     factors = [PREFIX.sub("", name, 1) if PREFIX.match(name) else name for name in roles.points]
     settings = [_values_of(rows[name].unique().tolist()) for name in roles.points]
     runs: dict[tuple[str, int], tuple[int, RunRecord]] = {}
-    origins: dict[str, PointOrigin] = {}
+    points: dict[str, PointFacts] = {}
     levels_of: dict[str, list[str]] = {}
     for index, (row, *levels) in enumerate(rows[roles.points].itertuples(name=None)):
         state = _state(states[index])
         values = {metric: column[index] for metric, column in reduced.values.items()}
-        point = {f: own[level] for f, own, level in zip(factors, settings, levels, strict=True)}
         label = ",".join(levels) or ALL
         if (others := levels_of.setdefault(label, levels)) != levels:
             raise UserError(
                 f"the points {others} and {levels} would both be labelled {label}. Remove the "
                 f"commas in {listed(roles.points)}"
             )
-        if label not in origins:
+        if label not in points:
+            point = {f: own[level] for f, own, level in zip(factors, settings, levels, strict=True)}
             swept = {f"parameters.{factor}": value for factor, value in point.items()}
-            origins[label] = PointOrigin(coordinates=Coordinates.named(label, swept))
+            origin = PointOrigin(coordinates=Coordinates.named(label, swept))
+            points[label] = PointFacts(
+                label, values=point, config={"parameters": point}, origin=origin
+            )
         run = RunRecord(
             run_id=str(index),
-            label=label,
-            origin=origins[label],
+            point=points[label],
             seed=seeds[index],
             metrics={
                 m: None if math.isnan(v) or state != "finished" else v for m, v in values.items()
             },
             number=row,
             state=state,
-            point=point,
-            config={"parameters": point},
-            meanings=meanings,
             details=details,
             courses={m: course for m, own in reduced.courses.items() if (course := own[index])},
         )
@@ -339,7 +334,7 @@ def _runs(
         elif not _is_empty(run):
             what = f"both belong to point {run.label} with the same {listed(roles.seeds)}"
             raise clash(rows.iloc[[position, index]], what)
-    return [run for _, run in runs.values()]
+    return Runs.of((run for _, run in runs.values()), meanings)
 
 
 def _is_empty(run: RunRecord) -> bool:
@@ -396,15 +391,10 @@ def _unused_columns(
             yield Doubt("column-not-numbers", text)
 
 
-def _suspect_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[Doubt]:
+def _suspect_values(runs: Runs, metrics: Sequence[str]) -> Iterator[Doubt]:
     """Yield warnings about cells without a value, two spellings of a point, and extreme outliers."""
-    points: dict[str, list[RunRecord]] = {}
-    for run in runs:
-        points.setdefault(run.label, []).append(run)
     for metric in metrics:
-        empty = sorted(
-            {r.number for r in runs if r.state == "finished" and r.metrics[metric] is None}
-        )
+        empty = np.unique(runs.number[runs.is_finished & np.isnan(runs.values(metric))]).tolist()
         if empty:
             rest = len(empty) - MAX_ROWS_NAMED
             rows = ", ".join(map(str, empty[:MAX_ROWS_NAMED]))
@@ -413,15 +403,17 @@ def _suspect_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterat
             text = f"{metric} has no value in data {'rows' if len(empty) > 1 else 'row'} {rows}"
             yield Doubt("empty-cells", text)
     spellings: dict[object, str] = {}
-    for label, own in points.items():
-        levels = (x.lower() if isinstance(x, str) else x for x in own[0].point.values())
+    for label, own in runs.by_point.items():
+        levels = (
+            x.lower() if isinstance(x, str) else x for x in runs.points[label].values.values()
+        )
         first = spellings.setdefault(tuple(levels), label)
         if first != label:
             text = f"{first} and {label} count as two points. If they are the same point, use the same spelling"
             yield Doubt("two-spellings", text)
         for metric in metrics:
-            given = ((run.number, run.metrics[metric]) for run in own)
-            values = {row: v for row, v in given if v is not None and math.isfinite(v)}
+            given = zip(own.number.tolist(), own.values(metric).tolist(), strict=True)
+            values = {row: v for row, v in given if math.isfinite(v)}
             if len(values) < MIN_RUNS_FOR_OUTLIER:
                 continue
             centre = median(values.values())

@@ -13,7 +13,7 @@ the old experiment is kept under a dated name.
 3. `start_over` renames the old experiment. `deleted_files` removes the files of an experiment that
    is replaced because it failed without any result.
 4. After the runs, `earlier_results` finds the results that the same command gave before an edit,
-   and `changes` compares them with the new results.
+   and `changes` compares them with the new results, on the outcomes that `same_outcomes` chooses.
 
 For example, suppose that `experiment.name=tills` has 5 replicates. If the user repeats the command
 with 10 replicates, it adds 5. With a different seed, the command is rejected. With a different seed

@@ -17,9 +17,9 @@ from quorumlab.sim_core.answers.of_changes import LEADING
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.comparison import most_significant
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, meanings_of
+from quorumlab.sim_core.results.records.record import PointFacts, PointOrigin
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.history.changes import Changes
 from quorumlab.tasks.report.drawing.figure_functions import Drawn
@@ -42,6 +42,7 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
     if not moved:
         return Drawn()
     metric = moved[0].metric
+    is_paired = moved[0].found.is_paired
     earlier = changes.earlier_runs(metric)
     names = Names.titled(changes.after)
     factors = _factors_of_grid(names)
@@ -58,23 +59,16 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
             remark = f" These are the {len(labels)} of {len(earlier):,} points with the clearest changes."
     if any(metric in metrics for metrics in changes.older.values()):
         remark += " Where an older reference is held, before means that reference."
-    meanings = meanings_of(changes.after)
-
-    def placed(run: RunRecord, label: str, when: str) -> RunRecord:
-        config = {"model": run.config["model"], "parameters": {**places[label], WHEN: when}}
-        name = f"{label} {when}"
-        origin = PointOrigin(coordinates=Coordinates(name=name))
-        fields: dict[str, Any] = {"point": {}, "drawn": None, "origin": origin}
-        return replace(run, label=name, config=config, meanings=meanings, **fields)
-
-    runs = []
-    for label in places:
-        before = earlier.get(label, ())
-        now = [run for run in changes.after if run.label == label]
+    parts = []
+    for label, place in places.items():
+        now = changes.after.by_point[label]
+        before = earlier.get(label, now[:0])
         # A verdict from pairs ignores the runs without a partner, so the figure must ignore them too.
-        paired = _pairings(before) & _pairings(now) if moved[0].found.is_paired else set()
+        paired = {*before.finished.pairing} & {*now.finished.pairing} if is_paired else set()
         for when, own in (("before", before), ("now", now)):
-            runs += [placed(r, label, when) for r in own if not paired or r.pairing in paired]
+            rows = [row for row, key in enumerate(own.pairing) if not paired or key in paired]
+            parts.append(_placed(own[rows], f"{label} {when}", {**place, WHEN: when}))
+    runs = Runs.joined(parts).with_meanings(changes.after.meanings)
     try:
         figure = _figure_of(metric, factors, len(places), names)
         drawn = draw_tables(tables_of(figure, Source(runs)), project, "before and now", [".png"])
@@ -83,8 +77,15 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
     return drawn._replace(caption=drawn.caption + remark)
 
 
-def _pairings(runs: Sequence[RunRecord]) -> set[object]:
-    return {run.pairing for run in runs if run.state == State.FINISHED}
+def _placed(runs: Runs, label: str, parameters: dict[str, Any]) -> Runs:
+    """Return the runs of a point under another label, with no settings but these parameters."""
+    origin = PointOrigin(coordinates=Coordinates(name=label))
+
+    def placed(point: PointFacts) -> PointFacts:
+        config = {"model": point.config["model"], "parameters": parameters}
+        return replace(point, label=label, values={}, config=config, origin=origin)
+
+    return runs.with_points(placed).with_columns(drawn=[None] * len(runs))
 
 
 def _factors_of_grid(names: Names) -> list[Factor]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from itertools import islice
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
@@ -19,14 +18,9 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
-from quorumlab.sim_core.results.records.record import (
-    RunRecord,
-    meanings_of,
-    metric_names,
-    settings_by_label,
-)
+from quorumlab.sim_core.results.outcomes.choice import with_chosen
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.stored_runs import shared_units
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.points.slices import Where, is_in_slice
@@ -34,6 +28,7 @@ from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import shortened
+from quorumlab.tasks.history.same_outcomes import with_same_outcomes
 
 
 class Changes(NamedTuple):
@@ -43,23 +38,20 @@ class Changes(NamedTuple):
     """The files, libraries and settings that differ."""
     regression: Regression
     findings: Findings
-    before: Sequence[RunRecord]
+    before: Runs
     of_units: list[Doubt]
     """Warnings about metrics whose unit has changed."""
-    after: Sequence[RunRecord] = ()
+    after: Runs
     """The new runs, with the outcomes that were compared."""
     older: Mapping[str, Mapping[str, Older]] = MappingProxyType({})
     """The runs that take the place of `before`, by the earlier label and the metric."""
 
-    def earlier_runs(self, metric: str) -> dict[str, Sequence[RunRecord]]:
+    def earlier_runs(self, metric: str) -> dict[str, Runs]:
         """Return the runs with which a metric was compared, by the label of the new point."""
-        by_label: dict[str, list[RunRecord]] = {}
-        for run in self.before:
-            by_label.setdefault(run.label, []).append(run)
         return {
             label: self.older[was][metric].runs
             if metric in self.older.get(was, ())
-            else by_label[was]
+            else self.before.by_point[was]
             for label, was in self.regression.partners.items()
         }
 
@@ -68,7 +60,7 @@ def changes_since(
     ledger: Ledger,
     old: str,
     new: str,
-    after: Sequence[RunRecord],
+    after: Runs,
     question: Question,
     held: Sequence[Held] = (),
     kept: Sequence[Outcome] = (),
@@ -89,19 +81,22 @@ def changes_since(
     """
     names = list(dict.fromkeys([old, *(result.night for result in held)]))
     units = shared_units(ledger, [new, *names])
-    meanings = meanings_of(after)
-    asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
+    meanings = after.meanings
+    asked = [*meanings.named, *meanings.main(after.names), *question.metrics]
     earlier = {
         n: collect_results(ledger, n, metrics=asked, units=units, outcomes=meanings.defined)
         .as_given()
-        .records
+        .all_runs
         for n in names
     }
     if where:
         earlier[old] = _in_slice(earlier[old], where)
     # Choose the outcomes once for all experiments, so that the same quantities are compared.
     if question.leaves_outcomes_open:
-        after, earlier = _with_same_outcomes(ledger, after, earlier, kept)
+        # Only the new experiment says which metrics the user has asked about.
+        parts = [with_chosen(runs, named=meanings.named) for runs in earlier.values()]
+        after, *parts = with_same_outcomes(ledger, [after, *parts], kept)
+        earlier = dict(zip(names, parts, strict=True))
     before = earlier[old]
     experiments = (find_experiment(ledger, old), find_experiment(ledger, new))
     older = _held_reference_runs(held, earlier)
@@ -121,52 +116,24 @@ def changes_since(
     return Changes(causes, regression, findings, before, unit_warnings, after, older)
 
 
-def _in_slice(runs: list[RunRecord], where: Where) -> list[RunRecord]:
+def _in_slice(runs: Runs, where: Where) -> Runs:
     """Return the old runs whose settings match the factor values in `where`.
 
     If no run matches, a setting must have changed. All old runs are then returned, as candidates
     for pairing with the new runs.
     """
-    points = settings_by_label(runs)
-    labels = {label for label, settings in points.items() if is_in_slice(settings, where)}
-    return [run for run in runs if run.label in labels] or runs
-
-
-def _with_same_outcomes(
-    ledger: Ledger,
-    after: Sequence[RunRecord],
-    earlier: dict[str, list[RunRecord]],
-    kept: Sequence[Outcome],
-) -> tuple[list[RunRecord], dict[str, list[RunRecord]]]:
-    """Add the same outcomes to the new runs and to the earlier runs, and return both.
-
-    The lists in `earlier` are emptied to save memory.
-    """
-    all_runs = list(after)
-    named = meanings_of(after).named
-    sizes = {name: len(runs) for name, runs in earlier.items()}
-    for runs in earlier.values():
-        # From the new runs, copy only the list of metrics that the user has asked about.
-        earlier_meanings = replace(meanings_of(runs), named=named)
-        runs.reverse()
-        while runs:
-            all_runs.append(replace(runs.pop(), meanings=earlier_meanings))
-    chosen = iter(with_stored_outcomes(ledger, all_runs, kept))
-    new_runs = list(islice(chosen, len(after)))
-    return new_runs, {name: list(islice(chosen, size)) for name, size in sizes.items()}
+    labels = [label for label, settings in runs.settings.items() if is_in_slice(settings, where)]
+    return runs.of_points(labels) or runs
 
 
 def _held_reference_runs(
-    held: Sequence[Held], earlier: Mapping[str, Sequence[RunRecord]]
+    held: Sequence[Held], earlier: Mapping[str, Runs]
 ) -> dict[str, dict[str, Older]]:
     """Return the runs with which each result in `held` is compared, by point and metric."""
-    runs: dict[tuple[str, str], list[RunRecord]] = {}
-    for name in {result.night for result in held}:
-        for run in earlier[name]:
-            runs.setdefault((name, run.label), []).append(run)
     older: dict[str, dict[str, Older]] = {}
     for result in held:
-        reference_runs = runs.get((result.night, result.point_there), [])
+        runs = earlier[result.night]
+        reference_runs = runs.by_point.get(result.point_there) or runs[:0]
         older.setdefault(result.point, {})[result.metric] = Older(result.night, reference_runs)
     return older
 
@@ -201,13 +168,11 @@ def file_changes(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
     return changes
 
 
-def _setting_changes(
-    before: Sequence[RunRecord], after: Sequence[RunRecord], partners: Mapping[str, str]
-) -> list[str]:
+def _setting_changes(before: Runs, after: Runs, partners: Mapping[str, str]) -> list[str]:
     earlier = _settings_per_label(before)
     later = _settings_per_label(after)
     changes = list[str]()
-    model = Project.of(stored_model(after[0].config["model"]))
+    model = Project.of(stored_model(after.point[0].config["model"]))
     file_keys = {*model.version_keys} - {model.name_key}
     for label, old_label in partners.items():
         old_settings = earlier[old_label]
@@ -225,15 +190,16 @@ def _setting_changes(
     return list(dict.fromkeys(changes))
 
 
-def _settings_per_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
-    last = {run.label: run for run in records}
-    given_seeds = list(dict.fromkeys(run.seed for run in records if run.seed_is_given))
+def _settings_per_label(runs: Runs) -> dict[str, dict[str, Any]]:
+    seeds = zip(runs.point, runs.seed, strict=True)
+    given_seeds = list(dict.fromkeys(seed for point, seed in seeds if point.has_given_seeds))
+    last_rows = {point: row for row, point in enumerate(runs.point)}
     return {
-        label: flatten(run.config)
+        point.label: flatten(point.config)
         | {
-            "simulation.steps": run.horizon,
-            "experiment.seed": None if run.seed_is_given else run.seed,
+            "simulation.steps": int(runs.horizon[row]),
+            "experiment.seed": None if point.has_given_seeds else runs.seed[row],
             "experiment.seeds": given_seeds or None,
         }
-        for label, run in last.items()
+        for point, row in last_rows.items()
     }

@@ -23,7 +23,7 @@ from quorumlab.sim_core.ledger.upkeep.keep_old import FORMER_NAME
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
@@ -95,7 +95,7 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
     try:
         _compare(
             session,
-            outcome.results.reported.as_given().records,
+            outcome.results.reported.as_given().all_runs,
             find_experiment(session.ledger, old.name),
         )
     # A deleted or damaged experiment must not prevent the new answer.
@@ -103,7 +103,7 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
         session.warn(f"not compared with {old.name}: {error}")
 
 
-def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) -> None:
+def _compare(session: Session, after: Runs, earlier: Experiment) -> None:
     from quorumlab.tasks.history.changes import changes_since, file_changes
 
     old = earlier.name

@@ -40,9 +40,9 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.upkeep.extensions import MAX_NAME
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
@@ -108,7 +108,7 @@ def judge_night(
         WorkspaceError: the verdict of an earlier experiment is damaged.
     """
     name = str(config.experiment.name)
-    after = collect_results(ledger, name).as_given().records
+    after = collect_results(ledger, name).as_given().all_runs
     night = Night(name=name, study=study, notes=tuple(map(str, run_warnings(after))))
     if good := _good_nights(workspace, ledger, study):
         night = night.model_copy(update=_verdict_fields(ledger, good, config, after, night.notes))
@@ -130,13 +130,11 @@ def _with_moves(night: Night, moves: Sequence[str]) -> Night:
     return night.model_copy(update=fields | changed | {"others": (*moves, *night.others)})
 
 
-def _choose_outcomes(
-    ledger: Ledger, config: ExperimentConfig, runs: Sequence[RunRecord]
-) -> tuple[Outcome, ...]:
+def _choose_outcomes(ledger: Ledger, config: ExperimentConfig, runs: Runs) -> tuple[Outcome, ...]:
     """Return the outcomes that quorumlab chooses for the runs of one experiment."""
     if not Question.of(config).leaves_outcomes_open:
         return ()
-    return _outcomes_to_keep(meanings_of(with_stored_outcomes(ledger, runs)).outcomes)
+    return _outcomes_to_keep(with_stored_outcomes(ledger, runs).meanings.outcomes)
 
 
 def _outcomes_to_keep(outcomes: Sequence[Outcome]) -> tuple[Outcome, ...]:
@@ -147,7 +145,7 @@ def _verdict_fields(
     ledger: Ledger,
     good: Sequence[Night],
     config: ExperimentConfig,
-    after: Sequence[RunRecord],
+    after: Runs,
     warnings: Sequence[str],
 ) -> dict[str, Any]:
     """Return an experiment's `Night` fields, given the earlier passed or accepted verdicts."""
@@ -159,7 +157,7 @@ def _verdict_fields(
     # The outcomes are chosen again for an accepted experiment, and for a stored verdict that
     # has none.
     if not outcomes:
-        outcomes = _choose_outcomes(ledger, config, collect_results(ledger, last.name).records)
+        outcomes = _choose_outcomes(ledger, config, collect_results(ledger, last.name).all_runs)
     changes = changes_since(ledger, last.name, name, after, question, held, outcomes)
     is_repeat = _run_identities(changes.before) == _run_identities(after)
     fields: dict[str, Any] = {"reference": last.name}
@@ -376,17 +374,17 @@ def _good_nights(workspace: Workspace, ledger: Ledger, study: str) -> list[Night
     return sorted(good, key=lambda night: night.decided_at)
 
 
-def _run_identities(records: Sequence[RunRecord]) -> set[tuple[str, str, int]]:
-    return {(run.label, run.run_id, run.horizon) for run in records}
+def _run_identities(runs: Runs) -> set[tuple[str, str, int]]:
+    return set(zip(runs.label, runs.run_id, runs.horizon.tolist(), strict=True))
 
 
-def _causes(changes: Changes, after: Sequence[RunRecord]) -> tuple[str, ...]:
+def _causes(changes: Changes, after: Runs) -> tuple[str, ...]:
     """Return the reasons why two scheduled experiments have different runs."""
     partners = changes.regression.partners
     kept = {*partners.values()}
     causes = list(changes.causes)
-    causes += [f"point {run.label} removed" for run in changes.before if run.label not in kept]
-    causes += [f"point {run.label} added" for run in after if run.label not in partners]
+    causes += [f"point {label} removed" for label in changes.before.points if label not in kept]
+    causes += [f"point {label} added" for label in after.points if label not in partners]
     causes += [
         f"point {old_label} renamed to {new_label}"
         for new_label, old_label in partners.items()

@@ -1,15 +1,13 @@
 """Send a job with a very large number of runs to the publisher.
 
 While it serializes a value, pickle keeps a memo of every object that it has seen. For an
-experiment's records, the memo takes more memory than the records do. The records are therefore
-pickled a thousand at a time, and the rest of the job refers to them by index. Unpickling a `Parcel`
-yields the original job:
-
-    pickle.loads(pickle.dumps(Parcel(job, records))) == job
+experiment's runs, the memo takes more memory than the runs do. They are therefore pickled a
+thousand at a time. Unpickling a `Parcel` yields its content.
 """
 
 from __future__ import annotations
 
+import copyreg
 import io
 import pickle  # noqa: TID251 - only for our own child process
 import zlib
@@ -18,37 +16,29 @@ from dataclasses import dataclass
 from typing import Any
 
 from quorumlab.sim_core.ledger.run_queries import parts_of
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
 
 
 @dataclass(frozen=True)
 class Parcel:
-    """A wrapper that reduces the memory needed to pickle a value that contains many records."""
+    """A wrapper that reduces the memory needed to pickle a value that contains many runs."""
 
     content: object
-    records: Sequence[RunRecord]
 
     def __reduce__(self) -> tuple[Any, ...]:
-        indexes = {id(record): index for index, record in enumerate(self.records)}
-
-        class Pickler(pickle.Pickler):
-            def persistent_id(self, value: object) -> int | None:
-                return indexes.get(id(value))
-
-        rest = io.BytesIO()
-        Pickler(rest).dump(self.content)
-        indexes.clear()
-        parts = [zlib.compress(pickle.dumps(part), 1) for part in parts_of(self.records)]
-        return _unpack, (rest.getvalue(), parts)
+        packed = io.BytesIO()
+        pickler = pickle.Pickler(packed)
+        pickler.dispatch_table = {**copyreg.dispatch_table, Runs: _in_parts}
+        pickler.dump(self.content)
+        return pickle.loads, (packed.getvalue(),)
 
 
-def _unpack(rest: bytes, parts: Sequence[bytes]) -> object:
-    records: list[RunRecord] = []
-    for part in parts:
-        records += pickle.loads(zlib.decompress(part))  # noqa: S301
+def _in_parts(runs: Runs) -> tuple[Any, ...]:
+    parts = [zlib.compress(pickle.dumps(runs[rows]), 1) for rows in parts_of(range(len(runs)))]
+    return _joined, (parts, runs.meanings)
 
-    class Unpickler(pickle.Unpickler):
-        def persistent_load(self, place: int) -> RunRecord:
-            return records[place]
 
-    return Unpickler(io.BytesIO(rest)).load()
+def _joined(parts: Sequence[bytes], meanings: Meanings) -> Runs:
+    unpacked = [pickle.loads(zlib.decompress(part)) for part in parts]  # noqa: S301
+    return Runs.joined(unpacked).with_meanings(meanings)

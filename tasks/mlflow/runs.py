@@ -176,7 +176,8 @@ def publish_experiment(
         for old, successor in _successors(replaceable, contents, ids):
             _retire(target, old, successor)
         point_ids = {point.name: ids[point.subject] for point in points}
-        show_names(client, listed_names([point.records[0] for point in points]), point_ids)
+        names = listed_names(whole.runs.of_points(point_ids))
+        show_names(client, names, point_ids)
     return Published(point_ids, ids[whole.subject], problems)
 
 

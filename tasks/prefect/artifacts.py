@@ -18,7 +18,7 @@ from quorumlab.sim_core.answers.point_tables import with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import UNFINISHED
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
@@ -61,7 +61,7 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
     counts = outcome.counts
     warnings = outcome.warnings[:MAX_SENTENCES]
     count = f"{counts['finished']} of {counts['planned']} runs finished, {counts['reused']} reused"
-    failures = failures_of(outcome.results.records)
+    failures = failures_of(outcome.results.all_runs)
     answer = outcome.answer
     texts = [*failures, *(answer.texts if answer else ())]
     headline = for_markdown(next(iter(texts), count))
@@ -87,9 +87,8 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
         *map(for_markdown, outcome.missing_figures),
         *_further_figures(outcome),
     ]
-    if lost := [
-        record for record in whole_runs(outcome.results.records) if record.state != "finished"
-    ]:
+    runs = outcome.results.all_runs.whole
+    if lost := runs[~runs.is_finished]:
         text = "\n".join(["# Runs without a result", *_problems(lost[:MAX_PROBLEMS])])
         keep_for_programs("problems", text, "Runs that did not finish")
     if REPORT not in (
@@ -99,7 +98,7 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
     keep_for_programs("summary", "\n\n".join(filter(None, parts)))
     for key, title, rows in _for_programs(outcome.conclusion):
         keep_for_programs(key, json.dumps(rows), f"{name}: {title}")
-    parts += _tables(outcome.conclusion, outcome.results.records)
+    parts += _tables(outcome.conclusion, outcome.results.all_runs)
     show_answer("\n\n".join(filter(None, parts)), f"**Answer:** {headline}")
 
 
@@ -129,11 +128,11 @@ def show_stop(session: Session, log: Log) -> None:
     first = next((each for each in so_far.figures().drawn.values() if each.contents), Drawn())
     picture = first.contents.get(".png", b"")
     address = _data_url(picture) if isinstance(picture, bytes) else ""
-    parts += _failures(failures_of(so_far.results.records))
+    parts += _failures(failures_of(so_far.results.all_runs))
     parts.append(
         findings_in_markdown(found, "## Provisional: {}", address, as_plain(first.caption))
     )
-    parts += _tables(found, so_far.results.records)
+    parts += _tables(found, so_far.results.all_runs)
     headline = for_markdown(next(iter(found.answer.texts), kept))
     show_answer("\n\n".join(filter(None, parts)), f"**Provisional answer:** {headline}")
 
@@ -147,12 +146,12 @@ def _failures(causes: Sequence[str]) -> list[str]:
     return ["## Runs without a result", "\n".join(lines)] if lines else []
 
 
-def _tables(findings: Findings, records: Sequence[RunRecord]) -> Iterator[str]:
+def _tables(findings: Findings, runs: Runs) -> Iterator[str]:
     """Yield the tables for a reader, in Markdown.
 
     A sweep is answered by its factors, so it gets no verdicts against a corner of its grid.
     """
-    names = Names.titled(records)
+    names = Names.titled(runs)
     tables = [with_factor_columns(table, names) for table in findings.overview(names)]
     comparison = findings.comparison
     if comparison is not None and comparison.verdicts.comparisons and not comparison.is_sweep:
@@ -218,10 +217,11 @@ def _for_programs(findings: Findings) -> Iterator[tuple[str, str, list[dict[str,
         yield "verdicts", title, _as_markdown(verdict_rows(comparison))
 
 
-def _problems(records: Sequence[RunRecord]) -> list[str]:
+def _problems(runs: Runs) -> list[str]:
+    columns = runs.run_id, runs.label, runs.replicate, runs.state, runs.error
     return [
-        f"- `{r.run_id[:12]}` ({for_markdown(r.label)}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
-        for r in records
+        f"- `{run_id[:12]}` ({for_markdown(label)}, replicate {replicate}): **{state}**, {for_markdown(error or '')}"
+        for run_id, label, replicate, state, error in zip(*columns, strict=True)
     ]
 
 

@@ -9,7 +9,7 @@ from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import Cited, equations, span_of
 from quorumlab.sim_core.text.messages import MAX_NAMED
@@ -24,19 +24,17 @@ class Methods(NamedTuple):
     references: Sequence[str]
 
 
-def methods_of(
-    found: Findings, records: Sequence[RunRecord], config: ExperimentConfig, origin: Origin
-) -> Methods:
+def methods_of(found: Findings, runs: Runs, config: ExperimentConfig, origin: Origin) -> Methods:
     """Return the methods paragraph: the model, the study's methods and the fixed parameters.
 
     Args:
         found: The findings, which supply the sentences about the study's methods.
-        records: The experiment's runs.
+        runs: The experiment's runs.
         config: The experiment's configuration.
         origin: The provenance of the results.
     """
     sentences = [
-        _describe_model(records, config, origin),
+        _describe_model(runs, config, origin),
         *Project.of(stored_model(config.model)).seed_sentences(config),
         *_describe_outcomes(config),
         *found.methods,
@@ -63,21 +61,22 @@ def _describe_outcomes(config: ExperimentConfig) -> list[str]:
     return [f"For each run, we computed {'; '.join(formulas)}."] if formulas else []
 
 
-def _describe_model(records: Sequence[RunRecord], config: ExperimentConfig, origin: Origin) -> str:
+def _describe_model(runs: Runs, config: ExperimentConfig, origin: Origin) -> str:
     version = origin.environment.get("packages", {}).get("quorumlab", "")
     source = origin.source
     named = f" {source.title} ({code_of(source, origin.environment)})" if source else ""
     text = f"We ran the model{named} with quorumlab {version}."
-    if (horizons := {record.horizon for record in records}) != {1}:
+    if (horizons := set(runs.horizon.tolist())) != {1}:
         time = config.output.time
         steps = span_of(horizons, "step")
-        if any(r.details.get("length", r.horizon) < r.horizon for r in records):
+        lengths = zip(runs.detail("length"), runs.horizon.tolist(), strict=True)
+        if any(length is not None and length < horizon for length, horizon in lengths):
             steps = f"at most {steps}"
         if OPEN in horizons:
             text += " The model ended its runs itself."
-            steps = span_of(
-                {r.details.get("length", r.steps) for r in records if r.metrics} or {0}, "step"
-            )
+            ended = runs[runs.has_result]
+            taken = zip(ended.details, ended.steps.tolist(), strict=True)
+            steps = span_of({details.get("length", n) for details, n in taken} or {0}, "step")
         unit = "" if time.unit == "step" else f" of {time.per_step:g} {time.unit}"
         text += f" Each run had {steps}{unit}."
     return text

@@ -31,12 +31,11 @@ from quorumlab.sim_core.answers.of_study import LEFT_OUT
 from quorumlab.sim_core.answers.point_tables import are_numbered, settings_of, with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.figures.charts.browser import vega_script
-from quorumlab.sim_core.inference.factors import points_of
+from quorumlab.sim_core.inference.factors import one_run_per_point, points_of
 from quorumlab.sim_core.inference.significance.power import POWER
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.figures import as_yaml
 from quorumlab.sim_core.system.folders.workspace import write_whole
@@ -63,7 +62,7 @@ class ReportData:
     title: str
     origins: Sequence[Origin]
     labels: Sequence[str]
-    records: Sequence[RunRecord]
+    records: Runs
     findings: Findings
     methods: Methods | None = None
     reading: Sequence[str] = ()
@@ -104,15 +103,12 @@ def report_data(
         results: The results of the runs.
         found: The findings of the study.
     """
-    records = results.records
-    runs = whole_runs(records)
-    counts = sum(run.state == State.FINISHED for run in runs), len(runs)
+    runs = results.all_runs
+    counts = len(runs.whole.finished), len(runs.whole)
     origin = origin_of(experiment, config, workspace, counts)
-    methods = methods_of(found, records, config, origin)
+    methods = methods_of(found, runs, config, origin)
     command = shell.join(["quorumlab", "plot", experiment.name])
-    return ReportData(
-        experiment.name, [origin], results.labels, records, found, methods, (), command
-    )
+    return ReportData(experiment.name, [origin], results.labels, runs, found, methods, (), command)
 
 
 def write_report(subject: ReportData, pictures: Sequence[Picture], file: Path) -> None:
@@ -132,8 +128,7 @@ def report_page(subject: ReportData, pictures: Sequence[Picture]) -> str:
         if findings.comparison and findings.comparison.verdicts.comparisons
         else None
     )
-    first_runs = list({record.label: record for record in subject.records}.values())
-    points = points_of(subject.labels, first_runs)
+    points = points_of(subject.labels, one_run_per_point(subject.records))
     has_settings = report is not None or not are_numbered(points)
     style = _read_asset("report.css")
     is_sweep = findings.comparison is not None and findings.comparison.is_sweep
@@ -208,12 +203,15 @@ def _read_asset(name: str) -> str:
 
 def _rows_of_a_run(subject: ReportData) -> str:
     """Return words such as `3 values of tries`, if `within` has split each run into rows."""
-    rows = [(record, record.whole) for record in subject.records if record.whole]
+    runs = subject.records
+    rows = [
+        (point, whole) for point, whole in zip(runs.point, runs.simulated, strict=True) if whole
+    ]
     if not rows:
         return ""
     counts = Counter((whole.label, whole.number) for _, whole in rows).values()
     columns = dict.fromkeys(
-        key for row, whole in rows for key in row.point if key not in whole.point
+        key for point, whole in rows for key in point.values if key not in whole.point.values
     )
     noun = "combination" if len(columns) > 1 else "value"
     fewest = f"{min(counts):,} to " if min(counts) < max(counts) else ""

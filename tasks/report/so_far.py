@@ -18,7 +18,7 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.results.series.steps import steps_in_parts
-from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_file
@@ -86,7 +86,7 @@ class SoFar:
 
     @property
     def _has_results(self) -> bool:
-        return any(run.state == State.FINISHED for run in self.results.records)
+        return bool(self.results.all_runs.finished)
 
     def _stored(self, name: str) -> Drawn:
         stem = for_file(name, self._config.named_figures)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -11,7 +11,7 @@ from typing import Any, cast
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_file
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
@@ -36,8 +36,7 @@ def publish_ahead(session: Session, outcome: Outcome, publisher: Messenger) -> N
     """
     if _is_ready_to_publish(outcome):
         steps_of = partial(_read_steps, session.workspace.folder)
-        job = job_of(session, outcome, steps_of)
-        publisher.begin_publication(Parcel(job, outcome.results.records))
+        publisher.begin_publication(Parcel(job_of(session, outcome, steps_of)))
 
 
 def publish(
@@ -64,22 +63,30 @@ def publish(
     if session.config.tracking.kind == "off":
         made.note()
         return outcome
-    ended = [r for r in outcome.results.records if r.state in ENDED]
+    runs = outcome.results.all_runs
+    ended = runs[runs.has_ended]
     if not _is_ready_to_publish(outcome):
         # Another command is extending the experiment or repeating a run, and will publish.
         return outcome
     # The calling program starts a new MLflow run each time, so the results must be published again.
     again = again or session.config.tracking.kind == "mlflow_caller"
-    if not (again or publisher) and made.are_current() and all(r.stored.published for r in ended):
-        run_ids = {r.label: r.stored.mlflow_run_id for r in ended if r.stored.mlflow_run_id}
+    is_published = all(stored.published for stored in ended.stored)
+    if not (again or publisher) and made.are_current() and is_published:
+        run_ids = {
+            label: stored.mlflow_run_id
+            for label, stored in zip(ended.label, ended.stored, strict=True)
+            if stored.mlflow_run_id
+        }
         if not _has_lost_runs(session, run_ids.values()):
             return replace(outcome, publication=Publication(run_ids))
     try:
         with session.stage("publish", "publishing to MLflow"):
             fault_point("publish.begin")
-            runs = _run_ids_by_label(session, outcome, _publish(session, outcome, made, publisher))
-            session.ledger.set_published(outcome.name, {r.number: runs.get(r.label) for r in ended})
-            add_mlflow_runs(session.folder, runs)
+            published = _publish(session, outcome, made, publisher)
+            run_ids = _run_ids_by_label(session, outcome, published)
+            by_number = zip(ended.number.tolist(), map(run_ids.get, ended.label), strict=True)
+            session.ledger.set_published(outcome.name, dict(by_number))
+            add_mlflow_runs(session.folder, run_ids)
             _exclude_store_from_versions(session)
             made.note()
             if (session.folder / VERDICT).exists():
@@ -87,7 +94,7 @@ def publish(
     except ServiceUnavailable as error:
         session.warn(str(error))
         return outcome
-    return replace(outcome, publication=Publication(runs))
+    return replace(outcome, publication=Publication(run_ids))
 
 
 def _has_lost_runs(session: Session, run_ids: Iterable[str]) -> bool:
@@ -121,13 +128,13 @@ def _exclude_store_from_versions(session: Session) -> None:
 
 
 def _is_ready_to_publish(outcome: Outcome) -> bool:
-    states = {record.state for record in outcome.results.records}
+    states = set(outcome.results.all_runs.state)
     return outcome.state in ENDED and State.RUNNING not in states and not states.isdisjoint(ENDED)
 
 
-def _read_steps(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Any]:
+def _read_steps(workspace: Path, runs: Runs) -> Iterator[Any]:
     with opened(workspace) as (_, ledger):
-        yield from steps_in_parts(ledger, records)
+        yield from steps_in_parts(ledger, runs)
 
 
 def _publish(

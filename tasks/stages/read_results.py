@@ -10,7 +10,6 @@ from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
 from quorumlab.sim_core.ledger.upkeep.extensions import forget_earlier
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.records.record import whole_runs
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
@@ -37,9 +36,9 @@ def read_results(
     executions = effort.executions if effort else {}
     method = method_of(session.config)
     results = collect_results(ledger, session.name, with_series=method.traits.is_sample)
-    runs = whole_runs(results.records)
-    states = [record.state for record in runs]
-    finished = [r.run_id for r in runs if r.state == State.FINISHED]
+    runs = results.all_runs.whole
+    states = runs.state.tolist()
+    finished = runs.finished.run_id
     counts = {
         "planned": len(states),
         "finished": len(finished),

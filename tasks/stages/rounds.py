@@ -25,9 +25,8 @@ from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.results.outcomes.expressions import expect_named
 from quorumlab.sim_core.results.outcomes.formulas import uses_length
 from quorumlab.sim_core.results.outcomes.named import expect_outcomes
-from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.series.stored_series import stored_series
-from quorumlab.sim_core.results.stored_runs import run_records
+from quorumlab.sim_core.results.stored_runs import read_runs
 from quorumlab.sim_core.results.tables.containers import may_need_larger_runs
 from quorumlab.sim_core.results.tables.within_checks import expect_compared_rows, expect_rows
 from quorumlab.sim_core.runs.planning.plan import Plan
@@ -52,7 +51,7 @@ def expect_no_misspelt_metric(session: Session) -> None:
     """
     ledger = session.ledger
     points = session.experiment().points
-    records = run_records(
+    runs = read_runs(
         ledger,
         session.name,
         [point["label"] for point in points],
@@ -60,21 +59,20 @@ def expect_no_misspelt_metric(session: Session) -> None:
         with_series=False,
         rows=ledger.runs_of(session.name, begun_only=True),
     )
-    expect_rows(records)
-    expect_outcomes(ledger, records, is_complete=False)
-    known = metric_names(records)
+    expect_rows(runs)
+    expect_outcomes(ledger, runs, is_complete=False)
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         suspicious = [
             name
             for name in metrics
-            if "(" in name or uses_length(name) or similar_names(name, known, likeness=0.8)
-            if not may_need_larger_runs(name, records)
+            if "(" in name or uses_length(name) or similar_names(name, runs.names, likeness=0.8)
+            if not may_need_larger_runs(name, runs)
         ]
-        expect_named(session.ledger, records, suspicious, key)
+        expect_named(session.ledger, runs, suspicious, key)
     if session.config.named_thresholds:
         from quorumlab.sim_core.methods.thresholds.checks import expect_no_misspelt_result
 
-        expect_no_misspelt_result(session.config, records, ledger)
+        expect_no_misspelt_result(session.config, runs, ledger)
 
 
 def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Iterator[Plan]:
@@ -168,7 +166,7 @@ def _check_named_metrics(session: Session, so_far: History) -> None:
 
 def _check_series(after_end: Iterable[str], so_far: History) -> None:
     """Check the names in `after_end` against the series of the finished runs."""
-    finished = [run for run in so_far.records if run.state == State.FINISHED]
+    finished = so_far.records.finished
     if finished:
         known = list(stored_series(so_far.ledger, finished))
         expect_known("series", after_end, known, key=AFTER_END)

@@ -11,7 +11,7 @@ others, and names that file.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, replace
 from functools import partial
@@ -23,8 +23,8 @@ from quorumlab.sim_core.answers.of_study import source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
 from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
-from quorumlab.sim_core.results.records.metric_columns import as_dict
 from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import StepsOf, steps_in_parts
 from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.records.stored import descriptions
@@ -93,7 +93,7 @@ def write_results(
         fault_point("write.begin")
         config = session.config.model_dump(mode="json")
         points = outcome.results.point_descriptions
-        runs = map(_run_fingerprint, outcome.results.records)
+        runs = map(_run_fingerprint, _each_run(outcome.results.all_runs))
         inputs = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         messages = [outcome.answer and outcome.answer.texts, outcome.warnings]
         style = _style_of_figures(session)
@@ -122,7 +122,7 @@ def write_results(
 def _origin_of_tables(config: Mapping[str, Any], outcome: Outcome) -> str:
     """Return a hash of what the large tables, which are the steps and the data sets, depend on."""
     settings = {key: value for key, value in config.items() if key not in NOT_IN_LARGE_TABLES}
-    runs = map(_run_fingerprint, outcome.results.records)
+    runs = map(_run_fingerprint, _each_run(outcome.results.all_runs))
     points = outcome.results.point_descriptions
     return content_hash_in_parts([EDITION, settings, points, runs, outcome.environment])
 
@@ -135,21 +135,23 @@ def _style_of_figures(session: Session) -> str | None:
     return sha256_of_file(file) if file.is_file() else None
 
 
+def _each_run(runs: Runs) -> Iterator[RunRecord]:
+    """Yield each run, without the metrics that only other runs have reported."""
+    of_any_run = set[str]().union(*set(runs.reported))
+    for run, reported in zip(runs.each(), runs.reported, strict=True):
+        of_others = of_any_run.difference(reported)
+        metrics = run.metrics.items()
+        own = {name: value for name, value in metrics if value is not None or name not in of_others}
+        yield run._replace(metrics=own)
+
+
 def _run_fingerprint(run: RunRecord) -> list[Any]:
     """Return the fields of a run that affect the result files.
 
     The steps are represented by the run's ledger head, which is a hash of all its steps.
     """
     rows = run.stored.ledger_head, run.stored.ledger_rows
-    return [
-        run.run_id,
-        run.state,
-        run.horizon,
-        *rows,
-        as_dict(run.metrics),
-        run.error,
-        run.stored.attempt,
-    ]
+    return [run.run_id, run.state, run.horizon, *rows, run.metrics, run.error, run.stored.attempt]
 
 
 def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
@@ -172,9 +174,9 @@ def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
             before = _heads_by_state((run["state"], run["ledger_head"]) for run in summary["runs"])
     except FileNotFoundError, ValueError, KeyError:
         return False
-    return before != _heads_by_state(
-        (run.state, run.stored.ledger_head) for run in outcome.results.records
-    )
+    runs = outcome.results.all_runs
+    heads = (stored.ledger_head for stored in runs.stored)
+    return before != _heads_by_state(zip(runs.state, heads, strict=True))
 
 
 def _heads_by_state(runs: Iterable[tuple[str, str | None]]) -> dict[str, set[str | None]]:
@@ -308,12 +310,12 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     from quorumlab.sim_core.results.views.spreadsheet import results_csv  # imports pandas
 
     runs = session.folder / RUNS
-    records = outcome.results.records
     with writing_whole(runs) as file:
         outcome.results.runs.to_parquet(file, index=False)
     spreadsheet = session.folder / SPREADSHEET
     with writing_whole(spreadsheet) as file:
-        file.writelines(text.encode(errors="backslashreplace") for text in results_csv(records))
+        texts = results_csv(outcome.results.all_runs)
+        file.writelines(text.encode(errors="backslashreplace") for text in texts)
     return [spreadsheet, runs]
 
 
@@ -321,18 +323,18 @@ def _write_steps(session: Session, outcome: Outcome) -> Path:
     from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
 
     path = session.folder / STEPS
-    records = outcome.results.records
-    write_steps(path, partial(steps_in_parts, session.ledger, records), records)
+    runs = outcome.results.all_runs
+    write_steps(path, partial(steps_in_parts, session.ledger, runs), runs)
     return path
 
 
 def _write_data_sets(session: Session, outcome: Outcome) -> list[Path]:
-    records = outcome.results.records
-    if not any(descriptions(record.details) for record in records):
+    runs = outcome.results.all_runs
+    if not any(map(descriptions, runs.details)):
         return []
     from quorumlab.tasks.report.files.data_sets import write_data_sets
 
-    return write_data_sets(session.workspace.folder, session.folder, records, session.warn)
+    return write_data_sets(session.workspace.folder, session.folder, runs, session.warn)
 
 
 def write_summary(session: Session, outcome: Outcome) -> None:
@@ -342,7 +344,10 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     comparison = outcome.comparison
     operations = session.ledger.operations.figures() if config.monitoring.enabled else {}
     utilisation = outcome.effort.utilisation
-    mlflow_runs = {record.label: record.stored.mlflow_run_id for record in results.records}
+    runs = results.all_runs
+    mlflow_runs = {
+        label: stored.mlflow_run_id for label, stored in zip(runs.label, runs.stored, strict=True)
+    }
     names = set(results.names)
     points = (
         {
@@ -375,7 +380,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "warnings": outcome.warnings,
         "issues": session.telemetry.issues,
         "runs": (
-            _summary_entry(run, outcome.effort.on(run.run_id), names) for run in results.records
+            _summary_entry(run, outcome.effort.on(run.run_id), names) for run in _each_run(runs)
         ),
         "points": points,
         "comparisons": comparison_rows(comparison) if comparison else [],
@@ -393,10 +398,11 @@ def write_summary(session: Session, outcome: Outcome) -> None:
 
 
 def _summary_entry(run: RunRecord, execution: Execution, names: Container[str]) -> dict[str, Any]:
+    warnings = {"warnings": list(map(str, run.model_warnings))} if run.model_warnings else {}
     return {
         "run_id": run.run_id,
         "label": run.label,
-        "point": run.point,
+        "point": run.point.values,
         "replicate": run.replicate,
         "seed": run.seed,
         "state": run.state,
@@ -406,12 +412,12 @@ def _summary_entry(run: RunRecord, execution: Execution, names: Container[str]) 
         "horizon": run.horizon,
         "ledger_head": run.stored.ledger_head,
         "ledger_rows": run.stored.ledger_rows,
-        "metrics": {name: value for name, value in as_dict(run.metrics).items() if name in names},
+        "metrics": {name: value for name, value in run.metrics.items() if name in names},
         "wall_seconds": run.stored.wall_seconds,
         "mlflow_run_id": run.stored.mlflow_run_id,
         "error": run.error,
         "steps_shared": execution.steps_shared,
-        "details": run.details,
+        "details": {**run.details, **warnings},
         "model_seed": run.model_seed,
     }
 

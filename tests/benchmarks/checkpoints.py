@@ -19,7 +19,7 @@ def measure(steps, checkpoints):
     """Return the seconds of a run, and whether it left a checkpoint."""
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
         outcome = run(MODEL, f"simulation.steps={steps}", f"checkpoints={checkpoints}")
-        return outcome.results.records[0].stored.wall_seconds, any(
+        return outcome.results.all_runs.stored[0].wall_seconds, any(
             Path("workspace").glob("checkpoints/*")
         )
 

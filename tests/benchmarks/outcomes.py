@@ -69,7 +69,7 @@ def main(n_runs=1_000):
 
         whole = median(seconds(analyse) for _ in range(3))
         with opened(Path("workspace")) as (_, ledger):
-            runs = collect_results(ledger, "e", with_series=False).records
+            runs = collect_results(ledger, "e", with_series=False).all_runs
             sampled = with_courses(ledger, runs)
             parts = {
                 "choose": lambda: with_courses(ledger, runs),

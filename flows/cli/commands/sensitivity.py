@@ -45,7 +45,7 @@ def sensitivity(
     with opened(workspace) as (_, ledger):
         stored = find_experiment(ledger, experiment)
         results = collect_results(ledger, experiment, metrics=metrics)
-        expect_named(ledger, results.records, metrics)
+        expect_named(ledger, results.all_runs, metrics)
         questions = questions_of(readable_config(stored))
         findings = questions.sensitivity(History(ledger, stored, results), metrics)
     if as_json:

@@ -33,4 +33,4 @@ class BatchResults(Results):
     def _rows(self) -> list[dict[str, Any]]:
         from quorumlab.sim_core.results.views.batch_rows import batch_rows
 
-        return list(batch_rows(self._workspace, self._results.reported.records))
+        return list(batch_rows(self._workspace, self._results.reported.all_runs))

@@ -102,7 +102,7 @@ def load(
         experiment = find_experiment(ledger, name)
         config = readable_config(experiment)
         results = collect_results(ledger, name, metrics=metrics)
-        expect_named(ledger, results.records, metrics)
+        expect_named(ledger, results.all_runs, metrics)
         results = method_of(for_reading(config)).with_outcomes(results)  # of all slices
         history = History(ledger, experiment, results)
         if where is not None:

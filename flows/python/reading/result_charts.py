@@ -213,4 +213,4 @@ class ResultCharts:
             image = as_image(
                 draw_default(figure, self._project, figure.name, [".png"]), figure.name
             )
-        return notebook_view(self.name, self._results.records, self._conclude(), image)
+        return notebook_view(self.name, self._results.all_runs, self._conclude(), image)

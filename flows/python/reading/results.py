@@ -33,7 +33,6 @@ from quorumlab.sim_core.results.means.survivors import (
     runs_of_whole_points,
 )
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
-from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.stored_series import stored_series
 from quorumlab.sim_core.runs.points.slices import Where, conditions_of
@@ -124,7 +123,7 @@ class Results(RunData, ResultCharts):
         """
         from quorumlab.sim_core.results.views.plain_tables import steps_with_plain_names
 
-        return steps_with_plain_names(self._results.steps, self._results.records)
+        return steps_with_plain_names(self._results.steps, self._results.all_runs)
 
     @property
     def means(self) -> pd.DataFrame:
@@ -146,9 +145,9 @@ class Results(RunData, ResultCharts):
     @property
     def warnings(self) -> list[str]:
         """Warnings about the reliability of the results, and about the call's arguments."""
-        records = self._results.records
-        missing = on_missing_values(records, [*self._results.main_metrics, *self._results.names])
-        warnings = *on_lost_runs(records), *missing, *self._conclude().warnings
+        runs = self._results.all_runs
+        missing = on_missing_values(runs, [*self._results.main_metrics, *self._results.names])
+        warnings = *on_lost_runs(runs), *missing, *self._conclude().warnings
         return [*map(str, warnings), *self._of_the_call]
 
     @property
@@ -438,7 +437,7 @@ class Results(RunData, ResultCharts):
         if group is not None:
             from quorumlab.sim_core.results.tables.table_metrics import TableMetrics
 
-            tables = TableMetrics(self._workspace, self._results.records)
+            tables = TableMetrics(self._workspace, self._results.all_runs)
             metrics = tables.by_group(metrics, group)
         report = self.report(
             baseline, metrics=metrics, alpha=alpha, smallest_effect=smallest_effect
@@ -538,7 +537,7 @@ class Results(RunData, ResultCharts):
             tradeoff=None if metrics else question.tradeoff,
         )
         history = self._history.as_reported()  # the question chooses its own outcomes
-        if directed(metrics).keys() - metric_names(history.records):
+        if directed(metrics).keys() - history.records.names:
             self._results.expect_stored()
             with opened(self._workspace) as (_, ledger):
                 history = history.with_records(with_expressions(ledger, history.records, metrics))
@@ -610,7 +609,7 @@ class Results(RunData, ResultCharts):
         labels = self._results.labels
         baseline = baseline or settings.baseline or labels[0]
         expect_known("point", [baseline], labels)
-        runs = runs_of_whole_points(self._results.records)
+        runs = runs_of_whole_points(self._results.all_runs)
         if not runs:
             raise UserError(f"every point of {self.name} lacks results, so there are no bands")
         self._results.expect_stored()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.frame import Frame
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.results.runs import Runs, objects
 from quorumlab.sim_core.results.tables.run_tables import Part, RunTables
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import many_reads
@@ -26,7 +26,6 @@ from quorumlab.sim_core.runs.records.stored import (
     fingerprints,
     is_in_empty,
 )
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed, shown
 
 ARRAY = "array"
@@ -36,7 +35,7 @@ Smaller ones are loaded, because each mapped file stays open, and a process may 
 
 
 def arrays_frame(
-    workspace: Path, records: Sequence[RunRecord], name: str, points: Collection[str] | None
+    workspace: Path, runs: Runs, name: str, points: Collection[str] | None
 ) -> pd.DataFrame:
     """Return a row for each finished run of some points, with its factors and its array.
 
@@ -46,46 +45,36 @@ def arrays_frame(
         UserError: no run has such an array, or its nested lists are ragged.
         WorkspaceError: a file is missing or damaged.
     """
-    finished = [run for run in whole_runs(records) if run.state == State.FINISHED]
-    tables = _nested_lists(workspace, finished, name)
+    runs = runs.whole.finished
+    tables = _nested_lists(workspace, runs, name)
     parts = {part.run.number: part for part in tables.parts} if tables else {}
-    rows = [
-        row
-        for row, run in enumerate(finished)
-        if name in arrays_of(run.details) or run.number in parts or is_in_empty(run.details, name)
-    ]
-    if not rows:
-        raise _no_such_array(finished, name)
-    is_wanted = [points is None or run.label in points for run in finished]
-    rows = [row for row in rows if is_wanted[row]]
-    if n_lacking := sum(is_wanted) - len(rows):
+    has_array = np.isin(runs.number, list(parts)) | np.array(
+        [name in arrays_of(details) or is_in_empty(details, name) for details in runs.details],
+        dtype=bool,
+    )
+    if not has_array.any():
+        raise _no_such_array(runs, name)
+    is_wanted = np.array([points is None or label in points for label in runs.label])
+    if n_lacking := (is_wanted & ~has_array).sum():
         warn(f"{n_lacking:,} finished runs have no array {name}", stacklevel=3)
+    rows = np.flatnonzero(is_wanted & has_array)
     files = RunFiles(workspace)
-    arrays = np.empty(len(rows), dtype=object)
     with many_reads():
-        for place, row in enumerate(rows):
-            run = finished[row]
-            if tables and run.number in parts:
-                arrays[place] = _stack(tables, parts[run.number])
-            else:
-                arrays[place] = _read(files, run, name)
-    runs = _columns_of_runs(Frame(finished)).take(rows).reset_index(drop=True)
-    return runs.assign(**{ARRAY: arrays})
+        arrays = objects(
+            _stack(tables, parts[number])
+            if tables and number in parts
+            else _read(files, runs, row, name)
+            for row, number in zip(rows.tolist(), runs.number[rows].tolist(), strict=True)
+        )
+    frame = Frame(runs)
+    identifiers = frame.identifiers()
+    columns = pd.concat([identifiers, frame.plain_factors({ARRAY, *identifiers})], axis=1)
+    return columns.take(rows).reset_index(drop=True).assign(**{ARRAY: arrays})
 
 
-def _columns_of_runs(frame: Frame) -> pd.DataFrame:
-    """Return the columns that tell the runs apart, as `Results.table` has them."""
-    keys = [factor.key for factor in frame.factors]
-    keys += [field.name for field in frame.fields if field.name == "draw"]
-    runs = frame.table()[["run_id", "label", *keys, "replicate", "model_seed"]]
-    taken = {ARRAY, *runs}
-    plain = frame.select([*frame.plain_factors(taken), *frame.part], taken)
-    return pd.concat([runs, plain], axis=1)
-
-
-def _nested_lists(workspace: Path, runs: Sequence[RunRecord], name: str) -> RunTables | None:
+def _nested_lists(workspace: Path, runs: Runs, name: str) -> RunTables | None:
     """Return the tables of that name, if their only column holds lists."""
-    if not any(name in descriptions(run.details) for run in runs):
+    if not any(name in descriptions(details) for details in runs.details):
         return None
     tables = RunTables(workspace, runs, name)
     is_nested = tables.schema.names[1:] == ["value"] and pa.types.is_list(tables.schema.types[1])
@@ -107,21 +96,22 @@ def _stack(tables: RunTables, part: Part) -> NDArray[Any]:
     return array
 
 
-def _read(files: RunFiles, run: RunRecord, name: str) -> NDArray[Any]:
-    if name not in arrays_of(run.details):
+def _read(files: RunFiles, runs: Runs, row: int, name: str) -> NDArray[Any]:
+    details = runs.details[row]
+    if name not in arrays_of(details):
         return np.empty(0)
-    folder = files.of(run.run_id, run.horizon, run.stored.attempt)
-    file = check_file(folder, name, fingerprints(run.details)[name])
-    return file.read_array(is_mapped=arrays_of(run.details)[name].n_bytes > MAPPED_BYTES)
+    folder = files.of(runs.run_id[row], int(runs.horizon[row]), runs.stored[row].attempt)
+    file = check_file(folder, name, fingerprints(details)[name])
+    return file.read_array(is_mapped=arrays_of(details)[name].n_bytes > MAPPED_BYTES)
 
 
-def _no_such_array(runs: Sequence[RunRecord], name: str) -> UserError:
-    names = sorted({each for run in runs for each in arrays_of(run.details)})
+def _no_such_array(runs: Runs, name: str) -> UserError:
+    names = sorted({each for details in runs.details for each in arrays_of(details)})
     advice = (
         "Let the model or a reporter return it, or name it in collect.attributes. "
         "If collect.keep is set, list it there too"
     )
-    if any(name in descriptions(run.details) for run in runs):
+    if any(name in descriptions(details) for details in runs.details):
         advice = f"It is a table: use table({name!r})"
     return UserError(
         f"no finished run has the array {shown(name)}. They have: {listed(names) or 'none'}",

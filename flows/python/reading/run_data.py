@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from warnings import warn
 
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.files.small_files import many_reads
@@ -81,8 +80,8 @@ class RunData:
             [names] if isinstance(names, str) else names for names in (columns, points)
         )
         expect_known("point", points or (), self._labels_of_runs())
-        tables = RunTables(self._workspace, self._results.records, name)
-        n_without_table = sum(points is None or run.label in points for run in tables.lacking)
+        tables = RunTables(self._workspace, self._results.all_runs, name)
+        n_without_table = sum(points is None or label in points for label in tables.lacking.label)
         if n_without_table:
             warn(f"{n_without_table:,} finished runs have no table {name}", stacklevel=2)
         step_list = (
@@ -117,7 +116,7 @@ class RunData:
 
         points = [points] if isinstance(points, str) else points
         expect_known("point", points or (), self._labels_of_runs())
-        return arrays_frame(self._workspace, self._results.records, name, points)
+        return arrays_frame(self._workspace, self._results.all_runs, name, points)
 
     @property
     def agents(self) -> pd.DataFrame:
@@ -144,24 +143,25 @@ class RunData:
             >>> results.files(results.runs["run_id"][0])["printed.txt"].read_text().strip()
             'closing time'
         """
-        run = self._run(run_id)
+        runs, row = self._results.all_runs, self._row_of(run_id)
+        horizon, attempt = int(runs.horizon[row]), runs.stored[row].attempt
         files = RunFiles(self._workspace)
-        if run.state in WITH_RESULT:
-            check_files(files.of(run_id, run.horizon, run.stored.attempt), run.details)
-        return files.in_state(run.state, run_id, run.horizon, run.stored.attempt, run.error)
+        if runs.state[row] in WITH_RESULT:
+            check_files(files.of(run_id, horizon, attempt), runs.details[row])
+        return files.in_state(runs.state[row], run_id, horizon, attempt, runs.error[row])
 
     def _labels_of_runs(self) -> list[str]:
         """Return the labels of the simulated points. With `within`, those of the rows are longer."""
-        return list(dict.fromkeys(run.label for run in whole_runs(self._results.records)))
+        return list(self._results.all_runs.whole.points)
 
     @cached_property
-    def _runs_by_id(self) -> dict[str, RunRecord]:
-        return {record.run_id: record for record in self._results.records}
+    def _rows_by_id(self) -> dict[str, int]:
+        return {run_id: row for row, run_id in enumerate(self._results.all_runs.run_id)}
 
-    def _run(self, run_id: str) -> RunRecord:
-        if run_id not in self._runs_by_id:
-            expect_known("run", [run_id], list(self._runs_by_id))
-        return self._runs_by_id[run_id]
+    def _row_of(self, run_id: str) -> int:
+        if run_id not in self._rows_by_id:
+            expect_known("run", [run_id], list(self._rows_by_id))
+        return self._rows_by_id[run_id]
 
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None
@@ -191,10 +191,11 @@ class RunData:
 
         from quorumlab.sim_core.built_in.adapter.sources import Source, top_sources  # imports Numba
 
-        run = self._run(run_id)
-        last = run.steps - 1 if last_step is None else min(last_step, run.steps - 1)
+        runs, row = self._results.all_runs, self._row_of(run_id)
+        end = int(runs.steps[row]) - 1
+        last = end if last_step is None else min(last_step, end)
         with opened(self._workspace) as (_, ledger):
             sources = top_sources(
-                ledger, run_id, run.stored.attempt, first_step=first_step, last_step=last
+                ledger, run_id, runs.stored[row].attempt, first_step=first_step, last_step=last
             )
         return pd.DataFrame(sources, columns=Source._fields)

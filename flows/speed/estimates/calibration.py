@@ -29,9 +29,9 @@ def notes_on_data(config: ExperimentConfig, trial: TriedRun) -> Iterator[Note]:
         return
     with temporary_ledger() as ledger:
         name = store_copies(ledger, trial, 1, config.model_dump(mode="json"))
-        records = collect_results(ledger, name).records
+        runs = collect_results(ledger, name).all_runs
         try:
-            check_data(config, ledger, Fit(config.calibrate, config.experiment.seed), records)
+            check_data(config, ledger, Fit(config.calibrate, config.experiment.seed), runs)
         except ConfigurationError as error:
             if trial.share == 1:
                 raise

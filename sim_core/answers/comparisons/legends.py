@@ -9,7 +9,7 @@ from quorumlab.sim_core.inference.differences import EXACT
 from quorumlab.sim_core.inference.findings import Report, Verdicts
 from quorumlab.sim_core.inference.pairing import LeftOut
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN, Verdict
-from quorumlab.sim_core.results.means.survivors import LOST
+from quorumlab.sim_core.results.runs import LOST
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.formatting import (
     percent,

@@ -87,7 +87,7 @@ class Points:
 
     def __init__(self, source: Source) -> None:
         """Take the points in the order of the study."""
-        labels = tuple(source.examples)
+        labels = tuple(source.labels)
         colours = IN_PRINT if len(labels) <= len(IN_PRINT) else palette(len(labels))
         self._factor = source.words.titled(Factor("point", labels))
         self._looks = dict(zip(labels, zip(colours, cycle(DASHES)), strict=False))

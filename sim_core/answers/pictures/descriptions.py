@@ -27,11 +27,11 @@ from quorumlab.sim_core.figures.tables.roles import OUTCOME, POINT
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
 from quorumlab.sim_core.figures.usual_view import usual_view
+from quorumlab.sim_core.inference.factors import one_run_per_point
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import group_codes
 from quorumlab.sim_core.results.records.interventions import change_steps
-from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.series.curves import series_behind
 from quorumlab.sim_core.results.series.steps import axes_of
 from quorumlab.sim_core.settings.experiment import validated
@@ -60,7 +60,7 @@ def descriptions_of(source: Source, layout: Layout, report: Report | None) -> It
     outcomes = _outcomes(source, report)
     of_outcomes = _of_outcomes(source, layout, outcomes)
     over_time = _over_time(source, layout, outcomes)
-    is_time_first = len(source.examples) == 1 or change_steps(source.finished)
+    is_time_first = len(source.labels) == 1 or change_steps(source.finished)
     if is_time_first:
         first = list(over_time)
         yield from first
@@ -81,7 +81,7 @@ def description_of(source: Source, layout: Layout, metric: str) -> Described | N
 
 def _outcomes(source: Source, report: Report | None) -> list[str]:
     """Return the outcomes of the answer that have a value. Those with a finding get a place first."""
-    names = source.meanings.told(metric_names(source.finished))
+    names = source.meanings.told(source.finished.names)
     with_findings: list[str] = []
     if report and report.sweep and report.is_sweep:
         names = [response.metric for response in report.sweep.shown]
@@ -98,8 +98,8 @@ def _outcomes(source: Source, report: Report | None) -> list[str]:
 
 
 def _drawable_values(source: Source, metric: str) -> set[float]:
-    values = (run.metrics.get(metric) for run in source.finished)
-    return {value for value in values if value is not None and abs(value) < MAX_DRAWN}
+    values = source.finished.values(metric)
+    return set(values[np.abs(values) < MAX_DRAWN].tolist())
 
 
 def _first_possible(
@@ -199,7 +199,7 @@ def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Itera
     names = [name for name in names if axes.get(name, STEP) == x][:MAX_SERIES]
     figure_name = OVER_TIME
     titles = _titles_of_interventions(source)
-    are_lists = all(run.horizon == 1 for run in source.finished)
+    are_lists = (source.finished.horizon == 1).all()
     if are_lists and x == STEP and source.time.unit == STEP:  # its items may be places or agents
         figure_name = BY_POSITION
         titles |= {STEP: POSITION}
@@ -215,11 +215,11 @@ def _series_with_steps(source: Source) -> list[str]:
     """Return the series that have several values in a run, judging by the first chunk of steps."""
     if source.steps_of is None:
         return []
-    examples = list({run.label: run for run in source.finished}.values())[:MAX_CURVES]
+    examples = one_run_per_point(source.finished)[:MAX_CURVES]
     steps = next(iter(source.steps_of(examples)), None)
     if steps is None:
         return []
-    names = series_names(source, [run.label for run in examples])
+    names = series_names(source, examples.points)
     counts = steps.groupby("run_id", observed=True)[names].count().max()
     return [name for name in names if counts[name] > 1]
 
@@ -236,7 +236,7 @@ def _curves(
     source: Source, layout: Layout, outcomes: Sequence[str], n_series: int
 ) -> Iterator[Fields]:
     """Yield the candidates for the curves of a time course. None of them averages over points."""
-    n_points = len(source.examples)
+    n_points = len(source.labels)
     if n_points == 1:
         yield {}
         return

@@ -101,7 +101,7 @@ def shares_of_variance(influences: Sequence[Influence], source: Source) -> OwnPi
             axes.set(xlim=(0, 1), xlabel="share of the variance")
             axes.set_title(words(source.words.result(metric, with_unit=False)))
             show_percent(axes.xaxis)
-        if len(source.examples) > 1:
+        if len(source.labels) > 1:
             add_legend(figure, [(bar, points.title(label)) for label, bar in bars.items()])
         return figure
 

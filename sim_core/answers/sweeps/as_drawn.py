@@ -24,7 +24,7 @@ from quorumlab.sim_core.inference.sweeps.analysis import sweep_of
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep, View
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, settings_by_label
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.slices import conditions_of, in_words, selected
 from quorumlab.sim_core.settings.figures import STEP, Figure
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
@@ -34,13 +34,13 @@ MEAN_OF = "the mean of "
 ESTIMATES = {"sd": "the standard deviation", "rms": "the root mean square"}
 
 
-def with_views(report: Report, labels: Sequence[str], records: Sequence[RunRecord]) -> Report:
+def with_views(report: Report, labels: Sequence[str], runs: Runs) -> Report:
     """Return the report with a `View` for each way in which the figures show an outcome."""
-    drawn = meanings_of(records).drawn
+    drawn = runs.meanings.drawn
     sweep = report.sweep
     if sweep is None or all(each.is_plain for own in drawn.values() for each in own):
         return report
-    viewer = _Viewer(report, sweep, points_of(labels, records), records)
+    viewer = _Viewer(report, sweep, points_of(labels, runs), runs)
     subjects = [
         (response, subject)
         for response in sweep.responses
@@ -64,13 +64,13 @@ class _Viewer:
         report: Report,
         sweep: Sweep,
         points: Sequence[PointResult],
-        records: Sequence[RunRecord],
+        runs: Runs,
     ) -> None:
         self._question = report.question
         self._sweep = sweep
         self._points = points
-        self._settings = settings_by_label(records)
-        self._horizon = max(record.horizon for record in records)
+        self._settings = runs.settings
+        self._horizon = int(runs.horizon.max())
 
     def subjects(self, column: Column, drawings: Sequence[Drawing]) -> list[_Subject]:
         """Return each estimate in each of its slices. A figure of all points stands for its slices."""
@@ -120,7 +120,7 @@ class _Viewer:
         if drawing.estimator != "mean" or drawing.relative_to:
             column = self._estimates(column, drawing, layout) or _called_a_mean(column)
         labels = {*layout.labels, *layout.controls}
-        points = {label: runs for label, runs in column.points.items() if label in labels}
+        points = {label: own for label, own in column.points.items() if label in labels}
         return replace(column, points=points, drawing=drawing)
 
     def _estimates(self, column: Column, drawing: Drawing, layout: Layout) -> Column | None:

@@ -47,7 +47,6 @@ from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
 from quorumlab.sim_core.figures.tables.wording import titled_layout
 from quorumlab.sim_core.figures.usual_view import View, has_map, usual_view
 from quorumlab.sim_core.inference.sweeps.layout import Layout
-from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.text.escaping import for_json, printable
 from quorumlab.sim_core.text.math_titles import as_plain
 
@@ -71,7 +70,7 @@ class Views:
         """The metrics that the explorer offers."""
         sweep = self.source.sweep
         if sweep is None:
-            return self.source.meanings.told(metric_names(self.source.runs))
+            return self.source.meanings.told(self.source.runs.names)
         return list(dict.fromkeys(response.metric for response in (sweep.lead, *sweep.responses)))
 
     def usual(self, metric: str) -> View:

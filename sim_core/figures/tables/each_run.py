@@ -30,7 +30,7 @@ from quorumlab.sim_core.figures.tables.table import (
 from quorumlab.sim_core.inference.descriptive.ratios import divided
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.measurements import per_measurement
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs, positions
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, with_values
 from quorumlab.sim_core.results.series.batches import Batch
 from quorumlab.sim_core.results.series.spans import extreme_steps
@@ -50,18 +50,18 @@ def with_dots(table: FigureTable, subject: Subject, across: str | None = None) -
     for place, entry in enumerate(subject.entries):
         if entry.is_theory:
             continue
-        pairs = [
-            (run, cell) for run in per_measurement(runs, entry.name) for cell in cells[run.label]
-        ]
-        rows = subject.rows(np.array([cell for _, cell in pairs], dtype=np.intp), place)
+        units = per_measurement(runs, entry.name)
+        dots = units[[row for row, label in enumerate(units.label) for _ in cells[label]]]
+        of_dots = [cell for label in units.label for cell in cells[label]]
+        rows = subject.rows(np.array(of_dots, dtype=np.intp), place)
         names = {"value": entry.name} | ({} if across is None else {"x": across})
         for column, name in names.items():
-            rows[column] = np.array([run.metrics.get(name) for run, _ in pairs], float)
+            rows[column] = dots.values(name)
         if subject.controls is not None:
             divisors = estimates_of_controls(subject, entry)
             rows["value"] = divided(rows["value"].to_numpy(), divisors[rows["cell"]])
             notes += [ZERO_CONTROL] if (divisors == 0).any() else []
-        rows["replicate"] = [run.replicate for run, _ in pairs]
+        rows["replicate"] = dots.replicate
         parts.append(rows.dropna(subset=list(names)))
         n_lacking = max(n_lacking, len(rows) - len(parts[-1]))
     return _with_rows(table, subject, pd.concat(parts, ignore_index=True), "dot", notes, n_lacking)
@@ -79,12 +79,12 @@ def with_lines(
         courses: The course of each entry.
     """
     runs, notes = _first_runs(subject, MAX_LINES)
-    wanted = {run.run_id for run in runs}
+    wanted = set(runs.run_id)
     cells = _cells_of_points(subject)
     max_steps = steps_per_curve(len(runs) * len(subject.measured), MAX_STEPS, MAX_ROWS)
     parts = []
     for batch in aligned.batches(cells, n_places=1):
-        for row in (index for index, run in enumerate(batch.records) if run.run_id in wanted):
+        for row in (row for row, run_id in enumerate(batch.records.run_id) if run_id in wanted):
             single_run = batch.rows(slice(row, row + 1))
             for place, course in enumerate(courses):
                 if subject.entries[place].is_theory:
@@ -95,7 +95,7 @@ def with_lines(
                     kept = extreme_steps(values[np.newaxis], max_steps, is_log="x" in subject.log)
                     notes += [THINNED] if len(kept) < len(steps) else []
                     rows = subject.rows(np.full(len(kept), cell), place)
-                    replicate = single_run.records[0].replicate
+                    replicate = batch.records.replicate[row]
                     parts.append(rows.assign(step=steps[kept], value=values[kept], replicate=replicate))  # fmt: skip
     if not parts:
         return table
@@ -140,17 +140,13 @@ def _cells_of_points(subject: Subject) -> dict[str, list[int]]:
     return cells
 
 
-def _first_runs(subject: Subject, most: int) -> tuple[list[RunRecord], list[str]]:
+def _first_runs(subject: Subject, most: int) -> tuple[Runs, list[str]]:
     """Return as many runs of each point as fit into a picture, and a note if any are left out."""
-    labels = set(subject.labels)
     per_point = max(1, most // (len(subject.labels) * len(subject.measured)))
-    all_runs = [run for run in subject.source.finished if run.label in labels]
-    counts = Counter[str]()
-    runs = []
-    for run in sorted(all_runs, key=lambda run: run.replicate):
-        counts[run.label] += 1
-        if counts[run.label] <= per_point:
-            runs.append(run)
+    all_runs = subject.source.finished.of_points(subject.labels)
+    ordered = all_runs[np.argsort(all_runs.replicate, kind="stable")]
+    of_points = positions(ordered.label).values()
+    runs = ordered[sorted(row for rows in of_points for row in rows[:per_point])]
     is_cut = len(runs) < len(all_runs)
     return runs, [f"only the first {per_point:,} runs of each point are drawn"] if is_cut else []
 
@@ -168,9 +164,9 @@ def _with_rows(
     runs = runs.assign(is_pooled=False, low=np.nan, high=np.nan, runs=1)
     if "x" in runs:
         runs = runs.assign(x_low=np.nan, x_high=np.nan)
-    labels = set(subject.labels)
-    sizes = Counter(run.label for run in subject.source.finished if run.label in labels)
-    n_failed = sum(run.label in labels for run in subject.source.runs) - sizes.total()
+    all_runs = subject.source.runs.of_points(subject.labels)
+    sizes = Counter(all_runs.finished.label)
+    n_failed = len(all_runs) - sizes.total()
     on_runs = f"a {mark} for each run"
     if subject.is_pooled.any():
         on_runs += f", pooled over {arrangement.names(arrangement.averaged)}"

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.figures.tables.marks import Subject, settings_of
+from quorumlab.sim_core.figures.tables.marks import Subject
 from quorumlab.sim_core.figures.tables.point_means import (
     cell_means,
     estimates_at,
@@ -35,7 +35,7 @@ def means_of(subject: Subject, entry: Entry) -> pd.DataFrame:
         return means
     if estimate.needs_runs or estimate.errorbar == "none":
         return ratios_of_estimates(means, estimates_of_controls(subject, entry), estimate)
-    all_runs = run_values(source.runs, entry.name, source.examples)
+    all_runs = run_values(source.runs, entry.name, source.labels)
     return ratios_of_means(means, all_runs, cells, _cells(intervals, subject.controls.labels))
 
 
@@ -59,7 +59,7 @@ def _of_theory(subject: Subject, entry: Entry) -> pd.DataFrame:
     formula = formula_of(entry.name, ())
 
     def at(labels: Sequence[str]) -> Values:
-        operands = {name: settings_of(subject, labels, name) for name in formula.operands}
+        operands = {name: subject.source.setting(name, labels) for name in formula.operands}
         return evaluated(formula, operands, (len(labels),))
 
     values = at(subject.labels)

@@ -27,7 +27,6 @@ from quorumlab.sim_core.figures.tables.values import formula_of
 from quorumlab.sim_core.inference.descriptive.estimates import Estimate
 from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.outcomes.formulas import setting_of
 from quorumlab.sim_core.results.series.running_sums import Flags
 from quorumlab.sim_core.runs.points.point_values import plain_name
 
@@ -128,7 +127,7 @@ class Subject:
     @cached_property
     def failed(self) -> set[str]:
         """The points that have no finished run."""
-        return {*self.labels} - {run.label for run in self.source.finished}
+        return {*self.labels} - self.source.finished.points.keys()
 
     def all_notes(self, on_marks: Sequence[str], *more: str) -> tuple[str, ...]:
         """Return the lines below the title: one on the marks, and then the others."""
@@ -241,14 +240,6 @@ def theory_once(subject: Subject, entry: Entry, values: Values) -> tuple[Codes, 
     if not is_same or (uses_colour and np.bincount(groups).min() < 2):
         return all_marks, False
     return firsts, True
-
-
-def settings_of(subject: Subject, labels: Sequence[str], name: str) -> Values:
-    """Return a setting of the given points, with NaN where the setting is not a number."""
-    values = (setting_of(subject.source.examples[label], name) for label in labels)
-    return np.array(
-        [value if isinstance(value, int | float) else np.nan for value in values], dtype=float
-    )
 
 
 def as_shares(subject: Subject, entries: Sequence[Numbers], *, is_whole: bool) -> list[Numbers]:

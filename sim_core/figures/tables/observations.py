@@ -6,18 +6,18 @@ which it is, so a distribution of a bare list is refused.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.source import Source
-from quorumlab.sim_core.figures.tables.values import evaluated, formula_of, values_of, with_values
+from quorumlab.sim_core.figures.tables.values import evaluated, formula_of, with_values
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.measurements import per_measurement
-from quorumlab.sim_core.results.outcomes.formulas import setting_of
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in, operands_in
 from quorumlab.sim_core.text.formatting import some
@@ -33,7 +33,7 @@ def expect_no_bare_list(name: str, source: Source) -> None:
         UserError: It does.
     """
     runs = source.finished
-    if source.ledger is None or runs[0].horizon > 1:
+    if source.ledger is None or runs.horizon[0] > 1:
         return
     stored = stored_series(source.ledger, runs)
     operands = [name] if name in stored else operands_in(name)
@@ -57,29 +57,29 @@ def observations_of(name: str, source: Source, labels: set[str]) -> pd.DataFrame
     Raises:
         UserError: An operand is unknown, or the lists in a formula differ in length.
     """
-    runs: Sequence[RunRecord]
     if lists_in(name):
-        runs = [run for run in source.finished if run.label in labels]
+        runs = source.finished.of_points(labels)
         items = list(_items(name, runs, source))
         places = np.repeat(np.arange(len(runs)), np.array(list(map(len, items)), dtype=np.intp))
-        of_runs = np.array([run.label for run in runs], dtype=object)
         observed = pd.DataFrame(
-            {"label": of_runs[places], "run": places, "value": np.concatenate([[], *items])}
+            {"label": runs.label[places], "run": places, "value": np.concatenate([[], *items])}
         )
     else:
         runs = per_measurement(source.finished, name)
-        observed = values_of(runs, name).reset_index(names="run")
-    if source.finished[0].whole is not None:
-        observed[SIMULATED] = np.array([run.number for run in runs], dtype=np.intp)[observed["run"]]
+        observed = pd.DataFrame(
+            {"run": np.arange(len(runs)), "label": runs.label.tolist(), "value": runs.values(name)}
+        )
+    if source.finished.are_rows:
+        observed[SIMULATED] = runs.number[observed["run"]]
     return observed
 
 
-def _items(name: str, runs: Sequence[RunRecord], source: Source) -> Iterator[Values]:
+def _items(name: str, runs: Runs, source: Source) -> Iterator[Values]:
     """Yield the values of a formula for the items of each run."""
     lists = lists_in(name)
     assert source.ledger is not None
     # With `within`, a column holds the rows of other points too.
-    has_rows = source.finished[0].whole is not None
+    has_rows = source.finished.are_rows
     stored = stored_series(source.ledger, source.finished, with_columns=not has_rows)
     expect_known("list", lists.values(), list(stored), "y")
     formula = formula_of(name, ())
@@ -87,16 +87,18 @@ def _items(name: str, runs: Sequence[RunRecord], source: Source) -> Iterator[Val
     for operand in others:
         expect_no_bare_list(operand, source)
     runs = with_values(runs, others, source.ledger) if runs else runs
-    known = metric_names(runs)
-    for run, series in series_of(source.ledger, runs, {stored[each] for each in lists.values()}):
+    numbers = {
+        name: runs.values(name) if runs.has(name) else numeric_settings(runs, name)
+        for name in others
+    }
+    keys = {stored[each] for each in lists.values()}
+    for row, (_, series) in enumerate(series_of(source.ledger, runs, keys)):
         operands = {each: series.get(stored[lists[each]], np.empty(0)) for each in lists}
         n_items, *other_lengths = {len(values) for values in operands.values()}
         if other_lengths:
             raise UserError(
-                f"y: {some([*lists.values()])} differ in length in a run of {run.label}, so their "
+                f"y: {some([*lists.values()])} differ in length in a run of {runs.label[row]}, so their "
                 "items cannot be combined. Return them as columns of one table"
             )
-        for operand in others:
-            value = run.metrics.get(operand) if operand in known else setting_of(run, operand)
-            operands[operand] = np.array(value if isinstance(value, int | float) else np.nan)
+        operands |= {name: np.array(values[row]) for name, values in numbers.items()}
         yield evaluated(formula, operands, (n_items,))

@@ -41,6 +41,7 @@ from quorumlab.sim_core.figures.tables.table import (
 )
 from quorumlab.sim_core.figures.tables.values import formula_of, is_fixed_setting
 from quorumlab.sim_core.figures.tables.wording import values_axis, with_asked_ends
+from quorumlab.sim_core.inference.factors import one_run_per_point
 from quorumlab.sim_core.inference.stored_bands import MAX_VALUES
 from quorumlab.sim_core.model_process.reading.clocks import is_clock_name
 from quorumlab.sim_core.results.events import Values
@@ -71,8 +72,8 @@ CUT = "a curve has values only where all its runs have one"
 def series_names(source: Source, labels: Collection[str]) -> list[str]:
     """Return the names of the given points' series, read from the first chunk of their steps."""
     assert source.steps_of is not None
-    examples = {run.label: run for run in source.finished if run.label in labels}
-    first = next(iter(source.steps_of(list(examples.values()) or source.finished[:1])), None)
+    examples = one_run_per_point(source.finished.of_points(labels))
+    first = next(iter(source.steps_of(examples or source.finished[:1])), None)
     columns = () if first is None else without_settings(first.columns)
     return [name for name in columns if name not in COLUMNS]
 
@@ -115,7 +116,7 @@ def entries_over_time(
 def expect_of_clock(runs: AlignedRuns) -> None:
     """Check that each series has a row for each time. This always holds in a stepped model."""
     clock = runs.clock
-    if clock is None or any(run.horizon > 1 for run in runs.records):
+    if clock is None or (runs.records.horizon > 1).any():
         return
     table = clock.rpartition(".")[0]
     others = sorted(runs.of_other_length)
@@ -167,8 +168,8 @@ class TimeCourses:
         )
         self._used = used or [clock or series[0]]  # a formula without series needs steps too
         self._labels = {*subject.labels, *(subject.controls.labels if subject.controls else ())}
-        self._records = [run for run in source.finished if run.label in self._labels]
-        self._runs = AlignedRuns(source.steps_of, self._records, self._used, clock)
+        finished = source.finished.of_points(self._labels)
+        self._runs = AlignedRuns(source.steps_of, finished, self._used, clock)
 
     @property
     def has_series(self) -> bool:
@@ -218,7 +219,7 @@ class TimeCourses:
         if self._clock is None or times.are_samples or not self._has_means:
             return
         are_shared = all(map(times.are_shared, _points_of_marks(subject)))
-        if not are_shared and uses_no_randomness(self._records):
+        if not are_shared and uses_no_randomness(self._runs.records):
             raise UserError(
                 f"x: a ratio or a mean of several points needs their values at the same {self._clock}, "
                 "but these points report at different times, as a solver with adaptive steps does. "
@@ -242,7 +243,7 @@ class TimeCourses:
         if (
             self._has_bands or self._subject.estimate.needs_runs
         ):  # all runs of a point are in memory
-            n_runs = pd.Series([run.label for run in self._records]).value_counts().max()
+            n_runs = max(map(len, self._runs.records.by_point.values()))
             stride = math.ceil(n_runs * len(grid) / MAX_VALUES)
             if stride > 1:
                 grid = np.union1d(grid[::stride], grid[-1:])

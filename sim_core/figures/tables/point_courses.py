@@ -27,7 +27,6 @@ from quorumlab.sim_core.figures.tables.marks import (
     ZERO_CONTROL,
     MarkSums,
     Subject,
-    settings_of,
 )
 from quorumlab.sim_core.figures.tables.values import evaluated
 from quorumlab.sim_core.inference.descriptive.bands import LEVELS
@@ -36,8 +35,8 @@ from quorumlab.sim_core.inference.descriptive.ratios import Pairs, divided, rati
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Samples
 from quorumlab.sim_core.results.means.survivors import lost_runs
-from quorumlab.sim_core.results.outcomes.formulas import setting_of
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
+from quorumlab.sim_core.results.runs import Runs, positions
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.batches import Batch
 from quorumlab.sim_core.results.series.curves import DrawMeans, Seed
@@ -137,7 +136,7 @@ def add_theory(subject: Subject, course: Course, clock: str | None) -> None:
 
     def at(label: str) -> Values:
         operands = {
-            name: course.grid if name == (clock or STEP) else settings_of(subject, [label], name)
+            name: course.grid if name == (clock or STEP) else subject.source.setting(name, [label])
             for name in course.formula.operands
         }
         return evaluated(course.formula, operands, (1, len(course.grid)))
@@ -166,9 +165,7 @@ def add_runs(
         courses: The course of each entry. These are updated in place.
         has_bands: Whether to compute the percentiles of the runs instead of an estimate.
     """
-    cells: dict[str, list[int]] = {}
-    for cell, label in enumerate(subject.labels):
-        cells.setdefault(label, []).append(cell)
+    cells = positions(subject.labels)
     controls = subject.controls.labels if subject.controls else []
     reader = _Reader(subject.source.runs, runs, courses, counts_draws=not has_bands)
     of_controls = dict(reader.points({label: {} for label in controls}, keeps=True))
@@ -243,9 +240,7 @@ def formula_values(
         elif name == (clock or STEP):
             operands[name] = grid
         else:
-            settings = (setting_of(run, name) for run in batch.records)
-            numbers = [value if isinstance(value, int | float) else np.nan for value in settings]
-            operands[name] = np.array(numbers, dtype=float)[:, np.newaxis]
+            operands[name] = numeric_settings(batch.records, name)[:, np.newaxis]
     return evaluated(course.formula, operands, (len(batch.records), len(grid)))
 
 
@@ -254,7 +249,7 @@ class _Reader:
 
     def __init__(
         self,
-        records: Sequence[RunRecord],
+        all_runs: Runs,
         runs: AlignedRuns,
         courses: Sequence[Course],
         *,
@@ -263,8 +258,8 @@ class _Reader:
         """With `counts_draws`, the seeds of one draw count as one run."""
         self._runs = runs
         self._courses = courses
-        self._lost = lost_runs(records)
-        self._draws = DrawMeans(records if counts_draws else ())
+        self._lost = lost_runs(all_runs)
+        self._draws = DrawMeans(all_runs if counts_draws else all_runs[:0])
 
     def points(
         self, controls: Mapping[str, Mapping[str, Sequence[_PointRuns]]], *, keeps: bool

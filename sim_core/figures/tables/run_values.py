@@ -1,8 +1,8 @@
-"""Turn the records of runs into the table that the statistics of `point_means` read."""
+"""Turn runs into the table that the statistics of `point_means` read."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection
 
 import numpy as np
 import pandas as pd
@@ -10,27 +10,24 @@ import pandas as pd
 from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.means.per_draw import per_draw
 from quorumlab.sim_core.results.means.survivors import points_with_mean
-from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.results.runs import Runs, objects
 
 
-def run_values(records: Sequence[RunRecord], metric: str, labels: Iterable[str]) -> pd.DataFrame:
+def run_values(runs: Runs, metric: str, labels: Collection[str]) -> pd.DataFrame:
     """Return `label`, `pairing`, `state`, `value` and `has_mean` of the runs of some points.
 
     A row is one independent measurement. So the runs of one draw have one row, and so have runs
     that share a measured time. `value` is NaN unless the run has finished with a value, and
     `has_mean` says whether the run's point has estimates over its runs.
     """
-    wanted = set(labels)
-    runs = per_measurement(per_draw([run for run in records if run.label in wanted]), metric)
-    values = [run.metrics.get(metric) if run.state == State.FINISHED else None for run in runs]
+    runs = per_measurement(per_draw(runs.of_points(labels)), metric)
     with_mean = points_with_mean(runs, metric)
     return pd.DataFrame(
         {
-            "label": pd.Series([run.label for run in runs], dtype=object),
-            "pairing": np.fromiter((run.pairing for run in runs), dtype=object),
-            "state": pd.Series([run.state for run in runs], dtype=object),
-            "value": np.array(values, dtype=float),
-            "has_mean": np.array([run.label in with_mean for run in runs], dtype=bool),
+            "label": pd.Series(runs.label, dtype=object),
+            "pairing": objects(runs.pairing),
+            "state": pd.Series(runs.state, dtype=object),
+            "value": np.where(runs.is_finished, runs.values(metric), np.nan),
+            "has_mean": np.array([label in with_mean for label in runs.label], dtype=bool),
         }
     )

@@ -11,7 +11,7 @@ import pandas as pd
 
 from quorumlab.sim_core.figures.tables.over_steps import series_names
 from quorumlab.sim_core.figures.tables.source import Source
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings.metrics.of_figures import RunningMean, running_means_in
 from quorumlab.sim_core.text.messages import expect_known
@@ -26,14 +26,14 @@ def with_running_means(source: Source, texts: Sequence[str]) -> Source:
     wanted = {name: mean for text in texts for name, mean in running_means_in(text).items()}
     if not wanted or source.steps_of is None:
         return source
-    series = series_names(source, source.examples)
+    series = series_names(source, source.labels)
     wanted = {name: mean for name, mean in wanted.items() if name not in series}
     expect_known("series", [mean.series for mean in wanted.values()], series)
     return replace(source, steps_of=partial(_steps, source.steps_of, wanted))
 
 
 def _steps(
-    steps_of: StepsOf, wanted: Mapping[str, RunningMean], runs: Sequence[RunRecord]
+    steps_of: StepsOf, wanted: Mapping[str, RunningMean], runs: Runs
 ) -> Iterator[pd.DataFrame]:
     for steps in steps_of(runs):
         steps = steps.reset_index(drop=True)

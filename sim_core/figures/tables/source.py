@@ -14,18 +14,14 @@ from quorumlab.sim_core.inference.factors import PointResult, points_of
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.thresholds.found import Boundary
+from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.factor_names import names_of
 from quorumlab.sim_core.results.means.intervals import Interval, point_intervals
 from quorumlab.sim_core.results.means.survivors import lost_runs
-from quorumlab.sim_core.results.records.record import (
-    RunRecord,
-    meanings_of,
-    metric_names,
-    settings_by_label,
-)
+from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 
@@ -37,7 +33,7 @@ if TYPE_CHECKING:
 class Source:
     """The data that figures are made from. A table from another program provides only runs."""
 
-    runs: Sequence[RunRecord]
+    runs: Runs
     sweep: Sweep | None = None
     """Its findings choose the default axis and value."""
     ledger: Ledger | None = None
@@ -56,25 +52,33 @@ class Source:
         """Return the source for a figure that has titles of its own."""
         return replace(self, titles=titles) if titles else self
 
-    @cached_property
-    def finished(self) -> list[RunRecord]:
+    @property
+    def finished(self) -> Runs:
         """The runs that have a valid result."""
-        return [run for run in self.runs if run.state == State.FINISHED]
+        return self.runs.finished
 
-    @cached_property
-    def examples(self) -> dict[str, RunRecord]:
-        """One run of each point, by label. The run need not have finished."""
-        return {run.label: run for run in self.runs}
+    @property
+    def labels(self) -> list[str]:
+        """The labels of the points, whether or not their runs have finished."""
+        return list(self.runs.points)
 
-    @cached_property
+    @property
     def meanings(self) -> Meanings:
         """The meanings of the metrics."""
-        return meanings_of(self.runs)
+        return self.runs.meanings
 
-    @cached_property
+    @property
     def settings(self) -> dict[str, dict[str, object]]:
         """The settings of each point."""
-        return settings_by_label(self.runs)
+        return self.runs.settings
+
+    def setting(self, name: str, labels: Sequence[str]) -> Values:
+        """Return a setting of the given points, with NaN where the setting is not a number."""
+        return numeric_settings(self.runs[[self._last_rows[label] for label in labels]], name)
+
+    @cached_property
+    def _last_rows(self) -> dict[str, int]:
+        return {label: row for row, label in enumerate(self.runs.label)}
 
     @cached_property
     def words(self) -> Words:
@@ -84,22 +88,22 @@ class Source:
     @cached_property
     def points(self) -> list[PointResult]:
         """The points, without results."""
-        return points_of(list(self.examples), self.runs)
+        return points_of(self.labels, self.runs)
 
     @cached_property
     def series(self) -> Collection[str]:
         """The metrics that stand for the last value of several steps."""
-        has_steps = self.ledger is not None and any(run.horizon > 1 for run in self.finished)
+        has_steps = (self.finished.horizon > 1).any()
         return stored_series(self.ledger, self.finished[:1]) if self.ledger and has_steps else ()
 
     def is_last_value(self, metric: str) -> bool:
         """Return whether a metric is the last of several values, such as the last row of a table."""
         if metric in self.meanings.declared and not self.meanings.is_described_by_user:
             return False  # the model computes it over the run, although a series has its name
-        if metric in self.series or any(metric in run.courses for run in self.finished):
+        if metric in self.series or any(metric in courses for courses in self.finished.courses):
             return True
         examples = self.finished[:1]
-        if self.ledger is None or not examples or examples[0].horizon > 1:
+        if self.ledger is None or not examples or examples.horizon[0] > 1:
             return False
         # A function's single numbers are stored as series too, so only the length tells them apart.
         stored = stored_series(self.ledger, examples).get(metric)
@@ -114,12 +118,12 @@ class Source:
     @property
     def outcomes(self) -> list[str]:
         """The outcomes, with the one that leads the answer first."""
-        told = self.meanings.told(metric_names(self.finished))
+        told = self.meanings.told(self.finished.names)
         return [self.sweep.lead.metric, *told] if self.sweep else told
 
     def means(self, metric: str) -> dict[str, Interval]:
         """Return the mean of a metric at each point, as `Results.means` and the answer have it."""
-        labels = list(self.examples)
+        labels = self.labels
         if all(metric in self.known_means.get(label, ()) for label in labels):
             return {label: self.known_means[label][metric] for label in labels}
         points = point_intervals(self.runs, labels, [metric])

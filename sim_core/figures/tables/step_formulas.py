@@ -17,7 +17,6 @@ from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.figures.tables.values import evaluated, formula_of, is_fixed_setting
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.outcomes.formulas import setting_of
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.text.formatting import some
 
@@ -74,8 +73,7 @@ def _of_cells(name: str, text: str, table: FigureTable, source: Source) -> Value
             f"{name} is none of these"
         )
     arrangement = table.arrangement
-    given = (setting_of(source.examples[label], name) for label in arrangement.layout.labels)
-    values = np.array([each if isinstance(each, int | float) else np.nan for each in given], float)
+    values = source.setting(name, arrangement.layout.labels)
     if np.isnan(values).any():
         lacking = np.array(arrangement.layout.labels)[np.isnan(values)].tolist()
         raise UserError(

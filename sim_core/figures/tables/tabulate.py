@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+import numpy as np
+
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables import distributions, values
 from quorumlab.sim_core.figures.tables.crossings import with_crossings
@@ -31,7 +33,7 @@ from quorumlab.sim_core.inference.descriptive.estimates import Estimate
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
 from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.curves import series_behind
 from quorumlab.sim_core.results.series.steps import axes_of
 from quorumlab.sim_core.runs.points.point_values import plain_name
@@ -54,9 +56,7 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
         {name: title for name, title in figure.titles.items() if name not in ROLES}
     )
     if figure.x is not None and not is_factor(figure.x, source.settings):
-        figure = with_full_names(
-            figure, source.settings, {*metric_names(source.runs), *source.series}
-        )
+        figure = with_full_names(figure, source.settings, {*source.runs.names, *source.series})
     panels = panels_of(_with_defaults_of_kind(figure), source.settings)
     source = with_running_means(source, figure.y)
     if figure.x and figure.x != STEP and figure.is_over_steps:
@@ -147,9 +147,8 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     runs = values.with_values(_with_x(source, across), of_runs, source.ledger)
     labels = set(arrangement.layout.labels)
     title = some(list(figure.y or names))
-    if not of_lists and not any(
-        run.metrics.get(name) is not None for run in runs if run.label in labels for name in results
-    ):
+    drawn = runs.of_points(labels)
+    if not of_lists and all(np.isnan(drawn.values(name)).all() for name in results):
         raise UserError(f"no run of these points has a value of {title}")
     if figure.kind in ("box", "ecdf") or figure.estimator == "median":
         runs = with_unreached_as_infinite(runs, [*across, *results])
@@ -232,7 +231,7 @@ def _with_default_axes(figure: Figure, source: Source, metric: str) -> Figure:
     )
 
 
-def _with_x(source: Source, across: Sequence[str]) -> Sequence[RunRecord]:
+def _with_x(source: Source, across: Sequence[str]) -> Runs:
     """Return the runs with the outcome of `x`. The error for an unknown name also lists factors."""
     if not across:
         return source.runs
@@ -240,7 +239,7 @@ def _with_x(source: Source, across: Sequence[str]) -> Sequence[RunRecord]:
         return values.with_values(source.runs, across, source.ledger)
     except UserError as error:
         if error.code.endswith("-metric"):
-            known = [*factor_names(source.settings), STEP, *metric_names(source.runs)]
+            known = [*factor_names(source.settings), STEP, *source.runs.names]
             expect_known("factor or metric", error.subjects or across, known)
         raise
 
@@ -288,14 +287,14 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
     if clock is not None and not courses.has_series:
         return None
     if courses.does_clock_fall:
-        is_log = all(run.horizon == 1 for run in source.finished)
+        is_log = (source.finished.horizon == 1).all()
         return (
             f"{clock} falls within a run. For a time course, sort the rows by it"
             if is_log
             else None
         )
     tables = courses.tables(subjects)
-    finished = {run.label for run in source.finished} - source.lost.keys()
+    finished = source.finished.points.keys() - source.lost.keys()
     failed = {*arrangement.layout.labels, *(controls.labels if controls else ())} - finished
     if failed and any(table is None for table in tables):
         raise UserError(

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import numpy as np
-import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.table import Entry
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import (
     expect_one_length,
@@ -22,13 +20,8 @@ from quorumlab.sim_core.results.outcomes.formulas import (
     with_formulas,
 )
 from quorumlab.sim_core.results.records.categories import category_names, shares_of_category
-from quorumlab.sim_core.results.records.record import (
-    RunRecord,
-    meanings_of,
-    metric_names,
-    with_metrics,
-)
 from quorumlab.sim_core.results.records.state_counts import count_names
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.derived import overlap
 from quorumlab.sim_core.settings.metrics.arithmetic import (
     Formula,
@@ -43,21 +36,19 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
 
 
-def entries_of(name: str, runs: Sequence[RunRecord]) -> list[Entry]:
+def entries_of(name: str, runs: Runs) -> list[Entry]:
     """Return the entries of a `y`. A category or a state of agents stands for all its values."""
     if name in category_names(runs):
         names = shares_of_category(runs, name)
     else:
         counts = count_names(runs)
         names = [
-            metric
-            for metric in metric_names(runs)
-            if metric in counts and metric.startswith(f"{name}.")
+            metric for metric in runs.names if metric in counts and metric.startswith(f"{name}.")
         ]
     return [Entry(metric, metric[len(name) + 1 :]) for metric in names] or [Entry(name, name)]
 
 
-def category_of(entries: Sequence[Entry], runs: Sequence[RunRecord]) -> str | None:
+def category_of(entries: Sequence[Entry], runs: Runs) -> str | None:
     """Return the category of which all entries are shares, such as `winner` for `winner=red`."""
     for name in category_names(runs):
         if all(
@@ -69,8 +60,8 @@ def category_of(entries: Sequence[Entry], runs: Sequence[RunRecord]) -> str | No
 
 
 def with_rest(
-    runs: Sequence[RunRecord], entries: Sequence[Entry], category: str, labels: Container[str]
-) -> tuple[Sequence[RunRecord], list[Entry]]:
+    runs: Runs, entries: Sequence[Entry], category: str, labels: Collection[str]
+) -> tuple[Runs, list[Entry]]:
     """Return the runs and entries, extended by the share of runs that match none of the entries.
 
     Without that share, one win in ten games would fill half of a bar whose other games had no
@@ -89,21 +80,19 @@ def with_rest(
         Entry(f"{category} is {word}", f"({word})" if word in taken else word, is_rest=True)
         for word in words
     ]
-
-    def shares(run: RunRecord) -> dict[str, float | None]:
-        named = [run.metrics.get(entry.name) for entry in entries]
-        if None in named:  # the run has failed, or has not kept its string
-            return {entry.name: None for entry in rest} if run.metrics else {}
-        is_number = is_complete and run.metrics.get(category) is not None
-        rest_entry = rest[0] if is_number else rest[-1]
-        return {entry.name: float(entry is rest_entry and not any(named)) for entry in rest}
-
-    extended_runs = with_metrics(runs, shares)
-    drawn = [run for run in extended_runs if run.label in labels]
-    return extended_runs, [
-        *entries,
-        *(entry for entry in rest if any(run.metrics.get(entry.name) for run in drawn)),
-    ]
+    named = np.array([runs.values(entry.name) for entry in entries])
+    is_unknown = np.isnan(named).any(axis=0)  # the run has failed, or has not kept its string
+    is_rest = ~named.any(axis=0)
+    is_number = ~np.isnan(runs.values(category))
+    flags = [is_rest & is_number, is_rest & ~is_number] if is_complete else [is_rest]
+    runs = runs.with_metrics(
+        {
+            entry.name: np.where(is_unknown, np.nan, own)
+            for entry, own in zip(rest, flags, strict=True)
+        }
+    )
+    drawn = runs.of_points(labels)
+    return runs, [*entries, *(entry for entry in rest if (drawn.values(entry.name) == 1).any())]
 
 
 def formula_of(text: str, known: Container[str]) -> Formula:
@@ -138,18 +127,16 @@ def evaluated(formula: Formula, operands: Mapping[str, Values], shape: tuple[int
     return np.broadcast_to(values.reshape(columns[0].shape), shape)
 
 
-def with_values(
-    runs: Sequence[RunRecord], names: Sequence[str], ledger: Ledger | None
-) -> Sequence[RunRecord]:
+def with_values(runs: Runs, names: Sequence[str], ledger: Ledger | None) -> Runs:
     """Return the runs with a metric for each name. Another program's table has no ledger.
 
     Raises:
         UserError: An operand is neither a result nor a numeric setting.
     """
-    expect_one_length(runs, {*names} - {*metric_names(runs)})
+    expect_one_length(runs, {*names} - {*runs.names})
     if ledger is not None:
         runs = with_expressions(ledger, runs, names)
-    known = metric_names(runs)
+    known = runs.names
     formulas = {name: formula_of(name, known) for name in names if name not in known}
     if not formulas:
         return runs
@@ -158,40 +145,33 @@ def with_values(
     if ledger is not None:
         runs = with_expressions(ledger, runs, results)
         expect_named(ledger, runs, results)
-    expect_known("metric", results, metric_names(runs))
+    expect_known("metric", results, runs.names)
     return with_formulas(runs, formulas)
 
 
-def is_fixed_setting(name: str, runs: Sequence[RunRecord]) -> bool:
+def is_fixed_setting(name: str, runs: Runs) -> bool:
     """Return whether a name is a numeric setting that is not drawn, and so is fixed per point."""
-    drawn = {key for run in runs[:1] for key in run.drawn or ()}
+    drawn = {key for values in runs[:1].drawn for key in values or ()}
     return is_numeric_setting(runs, name) and not overlap([name, f"parameters.{name}"], drawn)
 
 
-def is_theory(name: str, runs: Sequence[RunRecord]) -> bool:
+def is_theory(name: str, runs: Runs) -> bool:
     """Return whether a name, which the runs do not have yet, is a formula of the parameters alone."""
-    known = metric_names(runs)
+    known = runs.names
     if name in known or any(name.startswith(f"{category}=") for category in category_names(runs)):
         return False
     formula = formula_of(name, known)
     results = set(known)
-    if any(map(is_length_a_parameter, runs[:1])):
+    if is_length_a_parameter(runs):
         results.discard(LENGTH)
-    elif any(map(is_length_ambiguous, runs[:1])):
+    elif is_length_ambiguous(runs):
         results.add(LENGTH)  # `with_values` refuses it
     return all(each not in results and is_fixed_setting(each, runs) for each in formula.operands)
 
 
-def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
-    """Return the columns `label` and `value`, with a row per run, or per measurement that runs share."""
-    runs = per_measurement(runs, metric)
-    values = np.array([run.metrics.get(metric) for run in runs], dtype=float)
-    return pd.DataFrame({"label": [run.label for run in runs], "value": values})
-
-
-def what_it_is(name: str, runs: Sequence[RunRecord], is_last_value: Callable[[str], bool]) -> str:
+def what_it_is(name: str, runs: Runs, is_last_value: Callable[[str], bool]) -> str:
     """Return a note that explains a name, such as `peak = max(ill)`, or an empty string."""
-    definition = meanings_of(runs).defined.get(name)
+    definition = runs.meanings.defined.get(name)
     metric = name if definition is None else definition.formula
     is_last = is_last_value(metric)
     words = f"{metric} at the last step" if is_last else metric

@@ -20,10 +20,11 @@ false, because 2 % is less than the smallest effect.
 from __future__ import annotations
 
 import json
-import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
+
+import numpy as np
 
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.factors import points_of
@@ -34,9 +35,9 @@ from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.ledger.earlier.numbering import NUMBERINGS, renumbered
 from quorumlab.sim_core.results.means.measurements import is_measured
 from quorumlab.sim_core.results.means.survivors import points_with_mean
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.results.records.record import PointFacts
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.point_values import flatten
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
@@ -53,18 +54,18 @@ class Older(NamedTuple):
     """The runs of a point in a third, older experiment, as the baseline for some metric."""
 
     experiment: str
-    runs: Sequence[RunRecord]
+    runs: Runs
 
 
 class _Point(NamedTuple):
     """The old and the new runs of a point."""
 
-    was: Sequence[RunRecord]
-    now: Sequence[RunRecord]
+    was: Runs
+    now: Runs
     older: Mapping[str, Older]
     """The baselines that replace `was`, by metric."""
 
-    def earlier(self, metric: str) -> Sequence[RunRecord]:
+    def earlier(self, metric: str) -> Runs:
         return self.older[metric].runs if metric in self.older else self.was
 
     def when(self, metric: str) -> str:
@@ -162,8 +163,8 @@ def is_changed(comparison: Comparison) -> bool:
 
 
 def compare_versions(
-    before: Sequence[RunRecord],
-    after: Sequence[RunRecord],
+    before: Runs,
+    after: Runs,
     question: Question,
     *,
     is_design: bool = False,
@@ -186,18 +187,18 @@ def compare_versions(
     Raises:
         UserError: a smallest effect names an unknown metric.
     """
-    meanings = meanings_of(after)
-    known = metric_names([*after, *before])
+    meanings = after.meanings
+    known = list(dict.fromkeys([*after.names, *before.names]))
     smallest = question.smallest
     expect_known("metric", [*smallest.absolute, *smallest.shares], known)
-    old_meanings = meanings_of(before)
+    old_meanings = before.meanings
     units = {name: (old_meanings.of(name).unit, meanings.of(name).unit) for name in known}
     other_units = {
         name: (was, now) for name, (was, now) in units.items() if was and now and was != now
     }
     earlier = [before, *(each.runs for own in (older or {}).values() for each in own.values())]
-    examples = [next((run for run in runs if run.metrics), None) for runs in (*earlier, after)]
-    numberings = [(run.meanings, run.details) for run in examples if run]
+    with_results = (runs[runs.has_result] for runs in (*earlier, after))
+    numberings = [(runs.meanings, runs.details[0]) for runs in with_results if runs]
     other_units |= dict.fromkeys(renumbered(known, numberings), NUMBERINGS)
     question = Question(
         metrics=tuple(
@@ -210,8 +211,8 @@ def compare_versions(
         smallest=smallest,
         is_deterministic=question.is_deterministic,
     )
-    old = _by_label(before)
-    new = _by_label(after)
+    old = before.by_point
+    new = after.by_point
     partners = same_points(before, after, is_design=is_design)
     asked = directed(question.metrics)
     pairs = {
@@ -229,10 +230,11 @@ def compare_versions(
         for label, (was, now, _) in pairs.items()
         for name in sorted(_with_mean(was, asked) - _with_mean(now, asked) - {*meanings.added})
     ]
+    reported = {name for runs in (*earlier, after) for name in _reported(runs)}
     moved = frozenset(
         (label, name)
         for label, point in pairs.items()
-        for name in _moved(point.was, point.now) - replaced
+        for name in _moved(point.was, point.now, reported) - replaced
     )
     undirected = {
         comparison.metric
@@ -260,7 +262,7 @@ def compare_versions(
         baselines={
             each.baseline: (each.point, pairs[each.point].when(each.metric)) for each in comparisons
         },
-        repeated=_repeated(pairs, comparisons),
+        repeated=_repeated(pairs, comparisons, reported),
         fewer=frozenset(
             (comparison.point, comparison.metric)
             for comparison in comparisons
@@ -280,32 +282,30 @@ def _lacks_direction(name: str, meanings: Meanings, meaning: Metric) -> bool:
     return meaning.better == metric_meaning.better == Direction.NEITHER
 
 
-def same_points(
-    before: Sequence[RunRecord], after: Sequence[RunRecord], *, is_design: bool
-) -> dict[str, str]:
+def same_points(before: Runs, after: Runs, *, is_design: bool) -> dict[str, str]:
     """Return the old label of each new point, matched by name or else by swept values."""
-    old, new = ({run.label: run for run in runs} for runs in (before, after))
-    swept = sorted({key for run in (*old.values(), *new.values()) for key in run.point})
+    old, new = before.points, after.points
+    swept = sorted({key for point in (*old.values(), *new.values()) for key in point.values})
 
-    def values_of(run: RunRecord) -> str:
-        settings = flatten(run.config) | run.point
+    def values_of(point: PointFacts) -> str:
+        settings = flatten(point.config) | point.values
         return json.dumps([settings.get(key) for key in swept], sort_keys=True)
 
     # A numbered label of a design, such as p3, need not have the same values in both experiments.
     named = old.keys() & new.keys()
     if is_design:
-        points = points_of(list(new), list(new.values()))
+        points = points_of(list(new), after)
         named -= {point.label for point in points if point.coordinates.number}
-    others = {values_of(run): label for label, run in old.items() if label not in named}
+    others = {values_of(point): label for label, point in old.items() if label not in named}
     matches = {
-        label: label if label in named else others.pop(values_of(run), None)
-        for label, run in new.items()
+        label: label if label in named else others.pop(values_of(point), None)
+        for label, point in new.items()
     }
     return {label: old_label for label, old_label in matches.items() if old_label is not None}
 
 
 def _compared(pairs: Mapping[str, _Point], question: Question) -> tuple[Comparison, ...]:
-    records: list[RunRecord] = []
+    parts = []
     requests = []
     asked = directed(question.metrics)
     for label, point in pairs.items():
@@ -314,22 +314,25 @@ def _compared(pairs: Mapping[str, _Point], question: Question) -> tuple[Comparis
         for metric in (metric for metric in asked if metric in common_metrics):
             baselines[point.baseline(label, metric)] = point.earlier(metric)
             requests.append((label, point.baseline(label, metric), metric))
-        new_meanings = meanings_of(point.now)
-        for name, runs in baselines.items():
-            records += [replace(run, label=name, meanings=new_meanings) for run in runs]
-        records += point.now
-    return compare_pairs(records, requests, question) if requests else ()
+        parts += [*(_labelled(runs, name) for name, runs in baselines.items()), point.now]
+    if not requests:
+        return ()
+    return compare_pairs(Runs.joined(parts).with_meanings(parts[-1].meanings), requests, question)
+
+
+def _labelled(runs: Runs, label: str) -> Runs:
+    return runs.with_points(lambda point: replace(point, label=label))
 
 
 def _repeated(
-    pairs: Mapping[str, _Point], comparisons: Sequence[Comparison]
+    pairs: Mapping[str, _Point], comparisons: Sequence[Comparison], reported: set[str]
 ) -> frozenset[tuple[str, str]]:
     """Return the results that an edit has not changed. No test could show this for a single run."""
     is_repeated: dict[str, bool] = {}
     for comparison in comparisons:
         if comparison.baseline not in is_repeated:
             point = pairs[comparison.point]
-            moved = _moved(point.earlier(comparison.metric), point.now)
+            moved = _moved(point.earlier(comparison.metric), point.now, reported)
             is_repeated[comparison.baseline] = moved <= {*RESOURCES}
     return frozenset(
         (comparison.point, comparison.metric)
@@ -364,60 +367,52 @@ def _overall(pairs: Mapping[str, _Point], question: Question) -> tuple[Compariso
     )
 
 
-def _averaged(points: Sequence[Sequence[RunRecord]], metrics: Sequence[str]) -> list[RunRecord]:
+def _averaged(points: Sequence[Runs], metrics: Sequence[str]) -> Runs:
     """Return a run for each replicate, with the means over all points.
 
     The points share their random numbers, so only the replicates are independent.
     """
-    averaged = []
-    for runs in zip(*points, strict=False):
-        means = dict.fromkeys(runs[0].metrics)
-        for name in metrics:
-            values = [value for run in runs if (value := _value(run, name)) is not None]
-            if len(values) == len(runs):
-                means[name] = sum(value / len(values) for value in values)
-        averaged.append(replace(runs[0], label=OVERALL, metrics=means, courses={}, details={}))
-    return averaged
+    n_runs = min(map(len, points))
+    means = {}
+    for name in metrics:
+        values = [np.where(runs.is_finished, runs.values(name), np.nan)[:n_runs] for runs in points]
+        means[name] = list(map(sum, (np.transpose(values) / len(points)).tolist()))
+    averaged = _labelled(points[0][:n_runs], OVERALL).with_only_metrics(means)
+    return averaged.with_columns(courses=[{}] * n_runs, details=[{}] * n_runs)
 
 
-def _moved(before: Sequence[RunRecord], after: Sequence[RunRecord]) -> set[str]:
-    old = {run.pairing: run for run in before if run.state == State.FINISHED}
-    pairs = [
-        (old[run.pairing], run)
-        for run in after
-        if run.state == State.FINISHED and run.pairing in old
-    ]
-    old_seeds, new_seeds = ({run.pairing for run in runs} for runs in (before, after))
-    has_other_seeds = not (pairs and (old_seeds <= new_seeds or new_seeds <= old_seeds))
+def _moved(before: Runs, after: Runs, reported: set[str]) -> set[str]:
+    """Return the metrics that a point has on both sides, and in which a value or a seed differs.
+
+    A metric that is `reported` only by other runs is absent, which is not the same as undefined.
+    """
+
+    def names_of(runs: Runs) -> set[str]:
+        others = reported - _reported(runs)
+        absent = {name for name in others if np.isnan(runs.values(name)).all()}
+        return {*runs.names} - absent
+
+    old_rows = {key: row for row, key in enumerate(before.finished.pairing)}
+    now = after.finished[np.array([key in old_rows for key in after.finished.pairing], dtype=bool)]
+    was = before.finished[[old_rows[key] for key in now.pairing]]
+    old_seeds, new_seeds = set(before.pairing), set(after.pairing)
+    has_other_seeds = not (now and (old_seeds <= new_seeds or new_seeds <= old_seeds))
     return {
         name
-        for name in {*metric_names(before)} & {*metric_names(after)}
-        if has_other_seeds or any(_value(was, name) != _value(now, name) for was, now in pairs)
+        for name in names_of(before) & names_of(after)
+        if has_other_seeds or not np.array_equal(was.values(name), now.values(name), equal_nan=True)
     }
 
 
-def _by_label(records: Sequence[RunRecord]) -> dict[str, list[RunRecord]]:
-    points: dict[str, list[RunRecord]] = {}
-    for record in records:
-        points.setdefault(record.label, []).append(record)
-    return points
+def _reported(runs: Runs) -> set[str]:
+    return {name for names in set(runs.reported) for name in names}
 
 
-def _value(run: RunRecord, name: str) -> float | None:
-    value = run.metrics.get(name) if run.state == State.FINISHED else None
-    return None if value is None or math.isnan(value) else value
-
-
-def _with_mean(runs: Sequence[RunRecord], names: Iterable[str]) -> set[str]:
+def _with_mean(runs: Runs, names: Iterable[str]) -> set[str]:
     """Return those of some metrics that have a mean and a finite value in the runs of a point."""
     return {name for name in defined(runs).intersection(names) if points_with_mean(runs, name)}
 
 
-def defined(records: Sequence[RunRecord]) -> set[str]:
+def defined(runs: Runs) -> set[str]:
     """Return the metrics that have a finite value in any finished run."""
-    return {
-        name
-        for run in records
-        for name in run.metrics
-        if (value := _value(run, name)) is not None and math.isfinite(value)
-    }
+    return {name for name in runs.names if np.isfinite(runs.finished.values(name)).any()}

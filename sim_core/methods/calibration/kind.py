@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any, NoReturn
 
 from quorumlab.sim_core.answers.distributions import factor_in_words
@@ -14,7 +13,7 @@ from quorumlab.sim_core.methods.narrator import Narrator
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.model_interface.model import Note
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 
 
 class CalibrationPlanner(Planner):
@@ -51,9 +50,9 @@ class CalibrationContinuation(Continuation):
 class CalibrationQuestions(Questions):
     """The runs of a calibration cannot be compared."""
 
-    def comparable(self, records: Sequence[RunRecord], name: str) -> NoReturn:
+    def comparable(self, runs: Runs, name: str) -> NoReturn:
         """Refuse, and say what to do instead."""
-        del records
+        del runs
         raise ConfigurationError(
             f"{name} is a calibration, whose runs come from a search and are not a random sample. "
             "To see its result: "

@@ -10,7 +10,7 @@ from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.methods.base import STEPS, Method, Traits
 from quorumlab.sim_core.methods.calibration.priors import first_draw
 from quorumlab.sim_core.methods.calibration.wording import CALIBRATION, POSTERIOR, findings_of_fit
-from quorumlab.sim_core.methods.history import History, Round
+from quorumlab.sim_core.methods.history import History, Round, is_quarantined
 from quorumlab.sim_core.runs.planning.plan import BASE_POINT, Point
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -72,16 +72,16 @@ class CalibrationMethod(Method):
         from quorumlab.sim_core.methods.calibration.stored import stored_calibration  # slow
 
         experiment = so_far.experiment
-        records = so_far.records
-        n_invalid = sum(record.state == State.QUARANTINED for record in records)
+        runs = so_far.records
+        n_invalid = is_quarantined(runs).sum()
         if experiment.state == State.FINISHED and not n_invalid:
-            fit = stored_calibration(so_far.ledger, experiment, self.config, records)
+            fit = stored_calibration(so_far.ledger, experiment, self.config, runs)
             if fit is not None:
                 return findings_of_fit(fit, so_far.name, self.config)
         why = "the calibration has not finished"
         notes = []
         if n_invalid:
-            why = f"{n_invalid:,} of its {len(records):,} runs failed a check"
+            why = f"{n_invalid:,} of its {len(runs):,} runs failed a check"
             notes.append(
                 "If such results are impossible, narrow calibrate.factors, or let the model raise "
                 "an error for them. Otherwise, change the check."

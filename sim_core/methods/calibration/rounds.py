@@ -11,7 +11,7 @@ calibration, because counting it as impossible would make the user's check a par
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Generator
 
 import numpy as np
 
@@ -25,9 +25,8 @@ from quorumlab.sim_core.methods.calibration.stored import (
     why_failed,
 )
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
-from quorumlab.sim_core.methods.history import History, Round
-from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.methods.history import History, Round, is_quarantined
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.text.formatting import plain
@@ -49,10 +48,10 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
     """
     fit = stored_fit(so_far.experiment, config)
     ledger = so_far.ledger
-    records = so_far.records_of(range(1))
-    if _has_invalid(records):
+    runs = so_far.records_of(range(1))
+    if is_quarantined(runs).any():
         return
-    is_checked = check_data(config, ledger, fit, records)
+    is_checked = check_data(config, ledger, fit, runs)
     has_rises = any(
         each.is_rise for each in fit.data.observations
     )  # one run cannot show what its series is
@@ -62,25 +61,25 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
         if number == 1 and (fit.noise is None or not is_checked or has_rises):
             few = Batch(asked.replicates[: N_TRIAL_RUNS - 1], asked.draws[: N_TRIAL_RUNS - 1])
             so_far = yield _round(so_far, fit, few, f"trying it in {len(few.draws)} runs")
-            records = so_far.records_of(few.replicates)
-            if _has_invalid(records):
+            runs = so_far.records_of(few.replicates)
+            if is_quarantined(runs).any():
                 return
             if has_rises or not is_checked:
-                is_checked = check_data(config, ledger, fit, records) or is_checked
-            if fit.noise is None and lacks_randomness(simulated_values(ledger, records, fit.data)):
+                is_checked = check_data(config, ledger, fit, runs) or is_checked
+            if fit.noise is None and lacks_randomness(simulated_values(ledger, runs, fit.data)):
                 raise ConfigurationError(NO_RANDOMNESS)
         what = "fresh runs to check the fit" if number == fit.n_rounds else "runs"
         title = f"round {number} of {fit.n_rounds}: {len(asked.draws):,} {what}"
         so_far = yield _round(so_far, fit, asked, title)
-        records = so_far.records_of(asked.replicates)
-        if _has_invalid(records):
+        runs = so_far.records_of(asked.replicates)
+        if is_quarantined(runs).any():
             return
-        is_checked = is_checked or check_data(config, ledger, fit, records)
-        values = simulated_values(ledger, records, fit.data)
+        is_checked = is_checked or check_data(config, ledger, fit, runs)
+        values = simulated_values(ledger, runs, fit.data)
         if number == 1 and not have_values(values).any():
             raise RunFailed(
                 f"all {len(values)} runs of the first round failed; first: "
-                f"{why_failed(records[0], values[0], fit)}. Check the model and calibrate.factors"
+                f"{why_failed(runs, 0, values, fit)}. Check the model and calibrate.factors"
             )
         if number == 1:
             _expect_same_scale(fit, values[have_values(values)])
@@ -109,19 +108,13 @@ def _round(so_far: History, fit: Fit, asked: Batch, title: str) -> Round:
     )
 
 
-def _has_invalid(records: Sequence[RunRecord]) -> bool:
-    return any(record.state == State.QUARANTINED for record in records)
-
-
-def check_data(
-    config: ExperimentConfig, ledger: Ledger, fit: Fit, records: Sequence[RunRecord]
-) -> bool:
+def check_data(config: ExperimentConfig, ledger: Ledger, fit: Fit, runs: Runs) -> bool:
     """Check the data against runs. Return False if none of them has all values."""
-    finished = [record for record in records if record.state == State.FINISHED]
+    finished = runs.finished
     if not finished:
         return False
     expect_observable(ledger, finished, fit)
-    is_exact = any(record.details.get("uses_no_randomness") for record in finished)
+    is_exact = any(finished.detail("uses_no_randomness"))
     if fit.noise is None and (is_exact or config.comparison.deterministic):
         raise ConfigurationError(NO_RANDOMNESS)
     values = simulated_values(ledger, finished, fit.data)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 
 import numpy as np
 
@@ -18,11 +18,12 @@ from quorumlab.sim_core.methods.calibration.result import calibration_of
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import length_of, series_of, stored_series
-from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.calibrate import Observed
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -42,7 +43,7 @@ def stored_fit(experiment: Experiment, config: ExperimentConfig) -> Fit:
     )
 
 
-def simulated_values(ledger: Ledger, records: Sequence[RunRecord], observed: Observed) -> Array:
+def simulated_values(ledger: Ledger, runs: Runs, observed: Observed) -> Array:
     """Return what runs have for each observation, a row for each run; NaN where one has nothing.
 
     Raises:
@@ -50,13 +51,13 @@ def simulated_values(ledger: Ledger, records: Sequence[RunRecord], observed: Obs
             the data cannot be placed on the model's clock.
     """
     data = observed.observations
-    values = np.full((len(records), len(data)), np.nan)
-    rows = {record.number: row for row, record in enumerate(records)}
-    finished = [record for record in records if record.state == State.FINISHED]
+    values = np.full((len(runs), len(data)), np.nan)
+    rows = np.flatnonzero(runs.is_finished)
+    finished = runs.finished
     whole = {place: each.metric for place, each in enumerate(data) if each.step is None}
-    for record in with_expressions(ledger, finished, whole.values()) if whole else ():
-        found = [record.metrics.get(metric) for metric in whole.values()]
-        values[rows[record.number], list(whole)] = np.array(found, dtype=float)
+    evaluated = with_expressions(ledger, finished, whole.values())
+    for place, metric in whole.items():
+        values[rows, place] = evaluated.values(metric)
     if len(whole) == len(data) or not finished:
         return values
     stored = stored_series(ledger, finished)
@@ -65,21 +66,21 @@ def simulated_values(ledger: Ledger, records: Sequence[RunRecord], observed: Obs
     for place, each in enumerate(data):
         if each.step is not None:
             places.setdefault(names[each.metric], []).append(place)
-    axes = meanings_of(finished).axes
+    axes = runs.meanings.axes
     readers = {
-        name: _reader(observed, own, axes.get(name), finished[0].first_step)
+        name: _reader(observed, own, axes.get(name), int(finished.first_step[0]))
         for name, own in places.items()
     }
     needed = [*places, *(axes[name] for name in places if name in axes)]
-    for record, series in series_of(ledger, finished, needed):
-        n_values = max(length_of(record, series) + record.first_step, 1)
+    for row, (run, series) in zip(rows, series_of(ledger, finished, needed), strict=True):
+        n_values = max(length_of(run, series) + run.first_step, 1)
         for name in places.keys() & series.keys():
             own = series[name]
-            if record.horizon > 1:
+            if run.horizon > 1:
                 own = np.append(own, np.full(n_values, np.nan))[:n_values]
             clock = series.get(axes[name]) if name in axes else None
-            values[rows[record.number], places[name]] = _read(
-                readers[name], observed, record, name, own, clock
+            values[row, places[name]] = _read(
+                readers[name], observed, run, runs.meanings, name, own, clock
             )
     return values
 
@@ -105,6 +106,7 @@ def _read(
     reader: Reader,
     observed: Observed,
     run: RunRecord,
+    meanings: Meanings,
     name: str,
     series: Array,
     clock: Array | None,
@@ -116,7 +118,7 @@ def _read(
         )
     axis = "step"
     if clock is not None:
-        clock_name = run.meanings.axes[name]
+        clock_name = meanings.axes[name]
         is_on_clock = _is_on_clock(observed, clock_name)
         gaps = np.diff(clock)
         is_usable = (gaps >= 0).all() if is_on_clock else np.allclose(gaps, gaps[:1], rtol=UNEVEN)
@@ -131,7 +133,7 @@ def _read(
         axis, clock = (own_name(clock_name), clock) if is_on_clock else (axis, None)
     end = len(series) - 1 if clock is None else clock[-1]
     last = float(series[-1])
-    after_end = run.meanings.after_end_of(name) or ("zero" if last == 0 else None)
+    after_end = meanings.after_end_of(name) or ("zero" if last == 0 else None)
     if after_end is None and reader.places.max() > end + reader.tolerance:
         raise ConfigurationError(
             f"run {run.run_id[:12]} reports no {own_name(name)} after {axis} {end:g}, but the data "
@@ -148,7 +150,7 @@ def _series_of(metric: str, stored: Mapping[str, str]) -> str:
     return stored.get(same_name(metric, list(stored)) or metric, metric)
 
 
-def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) -> None:
+def expect_observable(ledger: Ledger, runs: Runs, fit: Fit) -> None:
     """Check that finished runs report what the data has. A single run may lack values by chance.
 
     Raises:
@@ -157,14 +159,14 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
     data = fit.data.observations
     whole = [each.metric for each in data if each.step is None]
     try:
-        expect_named(ledger, with_expressions(ledger, records, whole), whole, PLACE)
-        known = list(stored_series(ledger, records))
+        expect_named(ledger, with_expressions(ledger, runs, whole), whole, PLACE)
+        known = list(stored_series(ledger, runs))
         series = dict.fromkeys(each.metric for each in data if each.step is not None)
         expect_known("series", [same_name(name, known) or name for name in series], known, PLACE)
     except ConfigurationError as error:
         raise ConfigurationError(error, advice=HOW_TO_CHOOSE) from error
-    _expect_fine_clocks(ledger, records[0], fit.data)
-    values = simulated_values(ledger, records, fit.data)
+    _expect_fine_clocks(ledger, runs[:1], fit.data)
+    values = simulated_values(ledger, runs, fit.data)
     for each, column in zip(data, values.T, strict=True):
         if each.step == 0 < fit.data.first_step and np.isnan(column).all():
             raise ConfigurationError(
@@ -174,7 +176,7 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
                 advice=f"If that row is the state after the first step, set calibrate.start={each.time:g}"
                 ". Otherwise record the initial state in a DataCollector, or remove the row",
             )
-        if each.step is not None and np.isnan(column).all() and len(records) > 1:
+        if each.step is not None and np.isnan(column).all() and len(runs) > 1:
             raise ConfigurationError(
                 f"the model reports no {each.metric} at step {each.step} ({fit.data.time} "
                 f"{each.time:g}). Let the model run longer, leave that row out of the data, or set "
@@ -192,14 +194,14 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
             )
 
 
-def _expect_fine_clocks(ledger: Ledger, run: RunRecord, observed: Observed) -> None:
+def _expect_fine_clocks(ledger: Ledger, example: Runs, observed: Observed) -> None:
     """Refuse data that are more frequent than the rows of a regular log, which would be out of date."""
-    stored = stored_series(ledger, [run])
+    stored = stored_series(ledger, example)
     for metric in dict.fromkeys(each.metric for each in observed.observations):
-        clock = run.meanings.axes.get(_series_of(metric, stored))
+        clock = example.meanings.axes.get(_series_of(metric, stored))
         if clock is None or not _is_on_clock(observed, clock):
             continue
-        ((_, series),) = series_of(ledger, [run], [clock])
+        ((_, series),) = series_of(ledger, example, [clock])
         gaps = np.diff(series.get(clock, ()))
         times = np.unique(
             [each.time or 0 for each in observed.observations if each.metric == metric]
@@ -231,24 +233,24 @@ def _expect_running_total(metric: str, rises: Array) -> None:
 
 
 def stored_calibration(
-    ledger: Ledger, experiment: Experiment, config: ExperimentConfig, records: Sequence[RunRecord]
+    ledger: Ledger, experiment: Experiment, config: ExperimentConfig, runs: Runs
 ) -> Calibration | None:
     """Return the result of a calibration; None unless all its runs have ended. The model is not needed."""
-    is_whole = [record.replicate for record in records] == list(range(config.calibrate.runs))
-    if not is_whole or any(record.state not in ENDED for record in records):
+    is_whole = runs.replicate.tolist() == list(range(config.calibrate.runs))
+    if not is_whole or not runs.has_ended.all():
         return None
     fit = stored_fit(experiment, config)
-    values = simulated_values(ledger, records, fit.data)
+    values = simulated_values(ledger, runs, fit.data)
     while not fit.is_done:
         replicates = fit.ask().replicates
         fit.tell(values[replicates.start : replicates.stop])
     first = next(iter(np.flatnonzero(~have_values(values)).tolist()), None)
-    errors = [] if first is None else [why_failed(records[first], values[first], fit)]
+    errors = [] if first is None else [why_failed(runs, first, values, fit)]
     return calibration_of(fit, errors, has_trial_failed=first == 0)
 
 
-def why_failed(record: RunRecord, values: Array, fit: Fit) -> str:
-    """Return why a run has no values."""
-    lacking = fit.data.observations[int(np.argmin(np.isfinite(values)))]
-    why = (record.error or f"it has no finite value of {lacking.metric}").partition("\n")[0]
-    return f"run {record.run_id[:12]}: {why}"
+def why_failed(runs: Runs, row: int, values: Array, fit: Fit) -> str:
+    """Return why the run in a row of the `simulated_values` lacks some."""
+    lacking = fit.data.observations[int(np.argmin(np.isfinite(values[row])))]
+    why = (runs.error[row] or f"it has no finite value of {lacking.metric}").partition("\n")[0]
+    return f"run {runs.run_id[row][:12]}: {why}"

@@ -21,7 +21,7 @@ from quorumlab.sim_core.methods.search.wording import (
     progress_line,
 )
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.planning.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.run_row import RunRow
@@ -74,10 +74,10 @@ class SearchContinuation(ChosenPointsContinuation):
 class SearchQuestions(Questions):
     """Compares the trials of a search."""
 
-    def comparable(self, records: Sequence[RunRecord], name: str) -> Sequence[RunRecord]:
+    def comparable(self, runs: Runs, name: str) -> Runs:
         """Return the replicates that all trials have. The fresh ones only confirm the winner."""
         del name
-        return [run for run in records if run.replicate < self.config.experiment.replicates]
+        return runs[runs.replicate < self.config.experiment.replicates]
 
     def answer(self, so_far: History, question: Question) -> Findings:
         """Compare the trials. If the question is that of the search, so is the answer."""

@@ -29,7 +29,6 @@ from quorumlab.sim_core.methods.search.wording import (
     search_answer,
 )
 from quorumlab.sim_core.runs.planning.plan import Point
-from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.names import COST
 
@@ -91,19 +90,19 @@ class SearchMethod(Method):
     def conclude(self, so_far: History) -> Findings:
         """Name the best trial, and say whether it beats the start on fresh replicates."""
         config = self.config
-        records = so_far.records
+        runs = so_far.records
         n_each = config.experiment.replicates
-        waiting = {r.label for r in records if r.replicate < n_each and r.state not in ENDED}
+        waiting = set(runs.label[(runs.replicate < n_each) & ~runs.has_ended])
         planned = trials_so_far(config, so_far)[1]
         trials = list(takewhile(lambda trial: trial.label not in waiting, planned))
         points = findings_of_points(
-            so_far.labels, records, None, config.output.time, so_far.results.points
+            so_far.labels, runs, None, config.output.time, so_far.results.points
         )
         if not trials:
             return Findings(
                 Answer("The first trial is not complete yet", (), ()), tables=points.tables
             )
-        found = optimisation_of(config, trials, records)
+        found = optimisation_of(config, trials, runs)
 
         def figures(source: Source) -> Iterator[DefaultFigure]:
             from quorumlab.sim_core.methods.search.pictures import optimisation  # slow

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.history import of_each_point
 from quorumlab.sim_core.methods.search.sampler import Space, derived_seed, propose
 from quorumlab.sim_core.methods.search.trials import Row, Trial, aim_of, trial_of
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.planning.point_maker import (
     KEEP,
@@ -52,21 +52,13 @@ class Search:
             for key in self.space.keys
         )
 
-    def trials(self, points: Sequence[Point], records: Sequence[RunRecord]) -> list[Trial]:
+    def trials(self, points: Sequence[Point], runs: Runs) -> list[Trial]:
         """Return one trial for each point, in order."""
-        runs: dict[int, list[RunRecord]] = defaultdict(list)
-        for record in records:
-            runs[record.point_index].append(record)
+        replicates = self.config.experiment.replicates
+        tried = zip(points, of_each_point(runs, len(points)), strict=True)
         return [
-            trial_of(
-                number=index + 1,
-                label=point.label,
-                row=self.row_of(point.settings),
-                records=runs[index],
-                aim=self.aim,
-                replicates=self.config.experiment.replicates,
-            )
-            for index, point in enumerate(points)
+            trial_of(number, point.label, self.row_of(point.settings), own, self.aim, replicates)
+            for number, (point, own) in enumerate(tried, 1)
         ]
 
     def first_points(self) -> list[Point]:
@@ -83,7 +75,7 @@ class Search:
             label = f"t{number}" if points else START
             points.append(self._point(label, self._start_row(given)))
         n_more = max(0, min(settings.batch, settings.trials) - len(points))
-        points += self.next_points(self.trials(points, []), n_more)
+        points += self.next_points(self.trials(points, Runs.of(())), n_more)
         if not points:
             raise ConfigurationError("no combination of their values is valid", key=PLACE)
         return points

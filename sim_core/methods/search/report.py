@@ -7,6 +7,8 @@ from dataclasses import asdict, dataclass, replace
 from operator import attrgetter
 from typing import Any
 
+import numpy as np
+
 from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.documents import comparison_rows
 from quorumlab.sim_core.inference.findings import Report
@@ -20,15 +22,10 @@ from quorumlab.sim_core.methods.search.trials import (
     best_so_far,
     best_trial,
 )
-from quorumlab.sim_core.results.means.intervals import (
-    Interval,
-    in_words,
-    interval,
-    is_binary_metric,
-)
-from quorumlab.sim_core.results.means.survivors import ended_values, has_mean, lost_runs
+from quorumlab.sim_core.results.means.intervals import Interval, in_words
+from quorumlab.sim_core.results.means.survivors import has_mean, lost_runs
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.names import under_own_names
 from quorumlab.sim_core.text.formatting import plain
@@ -81,34 +78,24 @@ class Optimisation:
         ]
 
 
-def optimisation_of(
-    config: ExperimentConfig, trials: Sequence[Trial], records: Sequence[RunRecord]
-) -> Optimisation:
+def optimisation_of(config: ExperimentConfig, trials: Sequence[Trial], runs: Runs) -> Optimisation:
     """Summarise an optimisation from its trials and runs."""
-    aim = aim_of(config, meanings_of(records))
+    aim = aim_of(config, runs.meanings)
     first = config.experiment.replicates  # the first replicate that the search has not used
     best = best_trial(trials, aim)
     start = start_of(config, trials)
-    fresh_runs = [
-        r
-        for r in records
-        if r.state == "finished" and first <= r.replicate < first + n_fresh(config)
-    ]
-    lost = lost_runs([r for r in records if r.replicate >= first])
-    for metric in aim.metrics:
-        for label, values in ended_values(fresh_runs, metric).items():
-            if not has_mean(values, metric, meanings_of(records)):
-                lost[label] = max(lost[label], values.count(None))
+    later = runs[runs.replicate >= first]
+    fresh_runs = later[later.is_finished & (later.replicate < first + n_fresh(config))]
+    lost = lost_runs(later)
+    for label, own in fresh_runs.by_point.items():
+        for metric in aim.metrics:
+            values = own.values(metric)
+            if not has_mean(values, metric, runs.meanings):
+                lost[label] = max(lost[label], int(np.isnan(values).sum()))
     fresh = {
-        label: {
-            m: interval(
-                [r.metrics.get(m) for r in fresh_runs if r.label == label],
-                is_binary=is_binary_metric(records, m),
-            )
-            for m in aim.metrics
-        }
+        label: aim.means(fresh_runs.by_point[label], runs)
         for label in fresh_labels(best, start)
-        if any(r.label == label for r in fresh_runs) and label not in lost
+        if label in fresh_runs.by_point and label not in lost
     }
     comparison = None
     if len(fresh) == 2:
@@ -120,9 +107,9 @@ def optimisation_of(
             percentiles=(),
             tradeoff=None,
             with_effects=False,
-            is_deterministic=config.comparison.deterministic or uses_no_randomness(records),
+            is_deterministic=config.comparison.deterministic or uses_no_randomness(runs),
         )
-        comparison = compare([r for r in fresh_runs if r.label in fresh], list(fresh), question)
+        comparison = compare(fresh_runs.of_points(fresh), list(fresh), question)
     n_lost = 0 if best is None else lost[best.label]
     keys = tuple(config.optimise.factors)
     return Optimisation(keys, first, aim, tuple(trials), best, start, fresh, comparison, n_lost)

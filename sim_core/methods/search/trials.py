@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
+
+import numpy as np
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
 from quorumlab.sim_core.results.means.intervals import Interval, interval, is_binary_metric
 from quorumlab.sim_core.results.means.survivors import has_mean, ways_to_a_mean
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metric_settings import CONSTRAINT
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed
@@ -61,6 +62,13 @@ class Aim:
     def metrics(self) -> tuple[str, ...]:
         """The distinct metrics of the objective and constraints."""
         return tuple(dict.fromkeys([self.metric, *(c.metric for c in self.constraints)]))
+
+    def means(self, sample: Runs, runs: Runs) -> dict[str, Interval]:
+        """Return each metric's interval in a sample of `runs`, which decide whether it is binary."""
+        return {
+            name: interval(optional(sample.values(name)), is_binary=is_binary_metric(runs, name))
+            for name in self.metrics
+        }
 
 
 def aim_of(config: ExperimentConfig, meanings: Meanings | None = None) -> Aim:
@@ -132,33 +140,24 @@ class Trial:
         return self.value is not None and all(part <= 0 for part in self.excess)
 
 
-def trial_of(
-    number: int, label: str, row: Row, records: Sequence[RunRecord], aim: Aim, replicates: int
-) -> Trial:
+def trial_of(number: int, label: str, row: Row, runs: Runs, aim: Aim, replicates: int) -> Trial:
     """Evaluate a point on its first `replicates` runs. Later runs are reserved for confirmation."""
-    runs = [r for r in records if r.replicate < replicates]
-    results = [r.metrics for r in runs if r.state == "finished"]
+    first = runs[runs.replicate < replicates]
+    finished = first.finished
     reason = None
-    if len(results) < replicates:
-        error = next((f": {r.error}" for r in runs if r.state != "finished" and r.error), "")
-        reason = f"{replicates - len(results)} of {replicates} runs without a result{error}"
-    meanings = meanings_of(records)
+    if len(finished) < replicates:
+        error = next((f": {error}" for error in first.error[~first.is_finished] if error), "")
+        reason = f"{replicates - len(finished)} of {replicates} runs without a result{error}"
     for metric in aim.metrics:
-        values = [metrics.get(metric) for metrics in results]
-        if reason is None and not has_mean(values, metric, meanings):
-            reason = f"{metric} is undefined in {values.count(None)} of {replicates} runs"
-            reason += "" if meanings.skips_missing(metric) else f". {ways_to_a_mean(metric)}"
-        infinite = sum(math.isinf(value or 0.0) for value in values)
-        if infinite and reason is None:
-            reason = f"{metric} is infinite in {infinite} of {replicates} runs"
+        values = finished.values(metric)
+        if reason is None and not has_mean(values, metric, runs.meanings):
+            reason = f"{metric} is undefined in {np.isnan(values).sum()} of {replicates} runs"
+            reason += "" if runs.meanings.skips_missing(metric) else f". {ways_to_a_mean(metric)}"
+        if reason is None and (n_infinite := np.isinf(values).sum()):
+            reason = f"{metric} is infinite in {n_infinite} of {replicates} runs"
     if reason is not None:
         return Trial(number, label, row, {}, None, reason=reason)
-    means = {
-        metric: interval(
-            [m.get(metric) for m in results], is_binary=is_binary_metric(records, metric)
-        )
-        for metric in aim.metrics
-    }
+    means = aim.means(finished, runs)
     excess = tuple(c.excess(means[c.metric].mean or 0.0) for c in aim.constraints)
     return Trial(number, label, row, means, means[aim.metric].mean, excess)
 

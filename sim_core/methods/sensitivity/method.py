@@ -15,9 +15,7 @@ from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.methods.base import Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
-from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -39,13 +37,13 @@ class SensitivityMethod(SweepMethod):
         sweep = super().conclude(so_far)
         step = NextStep("which factors matter:", ("sensitivity", so_far.name))
         sweep = replace(sweep, next_steps=[step])
-        if any(record.state != State.FINISHED for record in so_far.records):
+        if not so_far.records.is_finished.all():
             return replace(sweep, documents={**sweep.documents, SENSITIVITY: None})
         if not self.config.output.tables:
             return sweep
         from quorumlab.sim_core.methods.sensitivity import stored, wording  # they import pandas
 
-        known = metric_names(so_far.records)
+        known = so_far.records.names
         metrics = [name for name in directed(self.config.comparison.metrics) if name in known]
         try:
             found = stored.sensitivity_of(so_far.experiment, so_far.results, metrics)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, astuple, dataclass
 from itertools import chain
 from typing import Any
 
+import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
@@ -25,11 +25,10 @@ from quorumlab.sim_core.methods.sensitivity.indices import (
     split_variance,
 )
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.points.designs import Design, make_design
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.formatting import plain
@@ -103,7 +102,7 @@ def sensitivity_of(
         UserError: its design cannot be drawn again, or runs are missing.
     """
     settings, design = stored_design(experiment)
-    results = complete_replicates(findings.records, experiment.name, len(design.rows))
+    results = complete_replicates(findings.all_runs, experiment.name, len(design.rows))
     n_replicates = results.index.get_level_values("replicate").nunique()
     chosen = metrics or findings.meanings.main(results.columns.tolist())
     left_out = {m: reason for m in chosen if (reason := exclusion_reason(results, m)) is not None}
@@ -116,7 +115,7 @@ def sensitivity_of(
         else:
             effects = elementary_effects(design.keys, design.unit, values)
             found[metric] = split_variance(values), effects
-    names = names_of(findings.records)
+    names = names_of(findings.all_runs)
     n_points = len(design.rows)
     return Sensitivity(experiment.name, settings, n_points, n_replicates, found, left_out, names)
 
@@ -180,25 +179,22 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
     )
 
 
-def complete_replicates(records: Sequence[RunRecord], name: str, n_points: int) -> pd.DataFrame:
+def complete_replicates(runs: Runs, name: str, n_points: int) -> pd.DataFrame:
     """Return a row of metrics per point and replicate, for the replicates that all points have.
 
     Raises:
         UserError: there is no such replicate.
     """
-    finished = [record for record in records if record.state == State.FINISHED]
-    n_finished = Counter(record.replicate for record in finished)
-    complete = [record for record in finished if n_finished[record.replicate] == n_points]
+    finished = runs.finished
+    complete = finished[np.bincount(finished.replicate)[finished.replicate] == n_points]
     if not complete:
         raise UserError(
             f"no replicate of experiment {name} has a result at all of its {n_points} points; "
             f"to continue: quorumlab resume {name}"
         )
-    places = [(record.point_index, record.replicate) for record in complete]
-    index = pd.MultiIndex.from_tuples(places, names=["point", "replicate"])
-    return pd.DataFrame(
-        [record.metrics for record in complete], index, metric_names(records), float
-    )
+    places = [complete.point_index, complete.replicate]
+    index = pd.MultiIndex.from_arrays(places, names=["point", "replicate"])
+    return pd.DataFrame(complete.metrics, index)
 
 
 def exclusion_reason(results: pd.DataFrame, metric: str) -> str | None:

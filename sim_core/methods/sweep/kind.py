@@ -16,8 +16,6 @@ from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
-from quorumlab.sim_core.results.records.record import metric_names
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.settings.metrics.meanings import directed
 
@@ -48,7 +46,7 @@ class SweepQuestions(Questions):
             so_far = so_far.with_outcomes()
         points = points_of(so_far.labels, so_far.records)
         layout = layout_of(points)
-        known = metric_names(so_far.records)
+        known = so_far.records.names
         metrics = tuple(name for name in directed(self.config.comparison.metrics) if name in known)
         is_grid = layout is not None and layout.is_grid
         if is_grid and (sweep := effects_alone(points, so_far.records, Question(metrics=metrics))):
@@ -58,7 +56,7 @@ class SweepQuestions(Questions):
             table = table._replace(optional=table.heads[:1:-1])
         else:
             return None
-        n_finished = sum(record.state == State.FINISHED for record in so_far.records)
+        n_finished = len(so_far.records.finished)
         return table._replace(title=f"Provisional, after {n_finished:,} runs. {table.title}")
 
 

@@ -25,10 +25,8 @@ from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
-from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.records.stored import fingerprints
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.messages import listed
@@ -63,7 +61,7 @@ class SweepMethod(Method):
     def conclude(self, so_far: History) -> Findings:
         """Say how the results depend on the factors, or how named points compare."""
         where = self.config.comparison.where
-        if self.config.row_columns and not any(run.whole for run in so_far.records):
+        if self.config.row_columns and not so_far.records.are_rows:
             where = {}  # no run has shown the rows that the slice may name
         so_far = so_far.within(where)
         question = self._question(so_far)
@@ -89,8 +87,7 @@ class SweepMethod(Method):
             how = on_comparison(report, has_fixed_size=config.experiment.until is None)
             documents = {COMPARISON: {"experiments": [so_far.name], **document_of(report)}}
             found = replace(found, methods=[*found.methods, *how], documents=documents)
-        finished = [record for record in so_far.records if record.state == State.FINISHED]
-        if not finished:
+        if not so_far.records.finished:
             return replace(found, answer=NO_RESULT, next_steps=())
         if report is None and config.output.tables:
             metrics = self._first_metrics(results)
@@ -106,14 +103,14 @@ class SweepMethod(Method):
 
     def _of_points(self, so_far: History, question: Question | None) -> Findings:
         labels = so_far.labels
-        records = so_far.records
+        runs = so_far.records
         time = self.config.output.time
         means = so_far.results.points
         if question is not None:
-            found = compared(so_far.ledger, labels, records, question, time, means)
+            found = compared(so_far.ledger, labels, runs, question, time, means)
             if question.with_verdicts or (found.comparison and found.comparison.is_sweep):
                 return found
-        return findings_of_points(labels, records, None, time, means)
+        return findings_of_points(labels, runs, None, time, means)
 
     def _question(self, so_far: History) -> Question | None:
         """Return what to ask of the points.
@@ -126,7 +123,7 @@ class SweepMethod(Method):
         # A model that reports only categories has no metric before its shares are chosen.
         metrics = so_far.results.reported.main_metrics or so_far.results.main_metrics
         question = replace(Question.of(self.config), lists_verdicts=False)
-        known = metric_names(so_far.records)
+        known = so_far.records.names
         if not known or directed(question.metrics).keys() - known:  # no run has reported it yet
             return None
         n = (len(so_far.labels) - 1) * len(question.metrics or metrics)
@@ -159,7 +156,7 @@ class SweepMethod(Method):
             from quorumlab.sim_core.methods.sweep.ranges import ranges_of
 
             return ranges_of(results, metrics)
-        report = compare(results.records, results.labels, Question(metrics=tuple(metrics)))
+        report = compare(results.all_runs, results.labels, Question(metrics=tuple(metrics)))
         columns = {name: report.outcomes.columns[name] for name in metrics}
         means = {
             name: report.distributions.means[name]
@@ -186,7 +183,7 @@ class SweepMethod(Method):
 
 def _without_numbers(results: ExperimentResults) -> str:
     """Say that the runs have no number, and what they have stored instead."""
-    data = sorted({name for run in results.records for name in fingerprints(run.details)})
+    data = sorted({name for details in results.all_runs.details for name in fingerprints(details)})
     if not data:
         return "the runs report no single numbers"
     return (

@@ -23,13 +23,13 @@ def ranges_of(results: ExperimentResults, metrics: Sequence[str]) -> Answer:
 
 
 def _ranges(results: ExperimentResults, metrics: Sequence[str]) -> Iterator[str]:
-    factors = factors_of_runs(results.labels, results.records)
+    factors = factors_of_runs(results.labels, results.all_runs)
     for metric in metrics:
         means = np.array([point[metric].mean for point in results.points], dtype=float)
         known = np.flatnonzero(np.isfinite(means)).tolist()
         if not known:
             continue
-        name = f"{metric} at the last step" if metric in results.records[0].courses else metric
+        name = f"{metric} at the last step" if metric in results.all_runs.courses[0] else metric
         low = min(known, key=means.item)
         high = max(known, key=means.item)
         if means[low] == means[high]:

@@ -17,17 +17,11 @@ from quorumlab.sim_core.methods.thresholds.results import names_of_series
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
-from quorumlab.sim_core.results.records.record import (
-    PointOrigin,
-    RunRecord,
-    meanings_of,
-    metric_names,
-    settings_by_label,
-)
+from quorumlab.sim_core.results.records.record import PointOrigin
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.planning.plan import Plan, result_relevant
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import full_name, settings_of_point
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.settings.figures import STEP
@@ -67,9 +61,7 @@ def check_thresholds(config: ExperimentConfig, plan: Plan) -> None:
                 _check_values(config, plan, points, lines, asked.half_width)
 
 
-def expect_no_misspelt_result(
-    config: ExperimentConfig, records: Sequence[RunRecord], ledger: Ledger
-) -> None:
+def expect_no_misspelt_result(config: ExperimentConfig, runs: Runs, ledger: Ledger) -> None:
     """Check the names in each threshold against the first results, before more runs start.
 
     The trial of a model cannot do that: it has no results of a function, and only the first steps of a class.
@@ -77,21 +69,20 @@ def expect_no_misspelt_result(
     Raises:
         ConfigurationError: the runs lack a result, or a formula cannot be read.
     """
-    finished = [run for run in records if run.state == State.FINISHED]
-    settings = settings_by_label(records)
+    finished = runs.finished
     for name, asked in config.named_thresholds.items() if finished else ():
-        is_time = is_over_time(asked, config, settings)
-        known = names_of_series(finished, ledger) if is_time else metric_names(finished)
+        is_time = is_over_time(asked, config, runs.settings)
+        known = names_of_series(finished, ledger) if is_time else finished.names
         with about(name):
             operands = formula_of(asked.y, known).operands
             for each in (*([asked.x] if is_time else []), *operands):
-                if each != STEP and each not in known and not is_numeric_setting(records, each):
+                if each != STEP and each not in known and not is_numeric_setting(runs, each):
                     what = "factor or series" if each == asked.x else "series"
                     _expect_result(each, known, finished, ledger, what if is_time else None)
 
 
 def _expect_result(
-    name: str, known: Sequence[str], runs: Sequence[RunRecord], ledger: Ledger, series: str | None
+    name: str, known: Sequence[str], runs: Runs, ledger: Ledger, series: str | None
 ) -> None:
     """Check a name against the first runs, unless a later run may be the first to report it.
 
@@ -100,7 +91,7 @@ def _expect_result(
     """
     metric = re.split(r"[<>=!\[]", name)[0].strip()
     is_doubtful = "(" in name or bool(similar_names(name, known, likeness=0.8))
-    meanings = meanings_of(runs)
+    meanings = runs.meanings
     if not is_doubtful and ("." in metric or metric in (*meanings.declared, *meanings.defined)):
         return
     try:

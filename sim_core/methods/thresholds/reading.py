@@ -36,9 +36,7 @@ from quorumlab.sim_core.methods.thresholds.results import (
 )
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
-from quorumlab.sim_core.results.records.record import meanings_of, settings_by_label
 from quorumlab.sim_core.results.series.aligned_runs import NEEDS_AFTER_END
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.text.doubts import Doubt
@@ -107,7 +105,7 @@ def _readings(names: Iterable[str], config: ExperimentConfig, so_far: History) -
 
 def _has_results(so_far: History) -> bool:
     """Return whether any run has finished. Before that, the names of results are unknown."""
-    return any(run.state == State.FINISHED for run in so_far.records)
+    return bool(so_far.records.finished)
 
 
 class Reading:
@@ -123,26 +121,25 @@ class Reading:
         given = so_far.as_given()
         self._n_given = dict(zip(given.labels, given.counts, strict=True))
         self._is_exact = uses_no_randomness(given.records)
-        records = given.records if asked.half_width is None else so_far.records
+        runs = given.records if asked.half_width is None else so_far.records
         self._points = {point.label: point for point in points_of(so_far.labels, so_far.records)}
         with about(name):
             points = points_of(given.labels, given.records)
-            settings = settings_by_label(given.records)
-            self._lines = lines_of(asked, config, points, settings)
+            self._lines = lines_of(asked, config, points, given.records.settings)
             self._x = self._lines.x
             self._clock = asked.x if self._x is None and asked.x != STEP else None
             ledger = so_far.ledger
             if self._x is not None:
-                self._runs = single_values(records, asked.y, ledger)
+                self._runs = single_values(runs, asked.y, ledger)
             elif self._clock is None:
-                self._runs = values_over_steps(records, asked.y, ledger, config.output.time)
+                self._runs = values_over_steps(runs, asked.y, ledger, config.output.time)
             else:
-                self._runs = values_over_clock(records, asked, ledger, is_exact=self._is_exact)
+                self._runs = values_over_clock(runs, asked, ledger, is_exact=self._is_exact)
                 for line in self._lines.lines:
                     points_runs = [self._runs[curve[NO_X]] for curve in line.curves]
                     _expect_shared_times(self._clock, points_runs)
         self._name = name
-        self._skips_missing = meanings_of(records).skips_missing(asked.y)
+        self._skips_missing = runs.meanings.skips_missing(asked.y)
         self._unit = self._clock or config.output.time.unit
 
     @cached_property

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from decimal import Decimal
 from functools import partial
 from typing import NamedTuple
@@ -27,14 +27,13 @@ from quorumlab.sim_core.figures.tables.values import (
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.per_draw import per_draw
-from quorumlab.sim_core.results.outcomes.formulas import setting_of
+from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
 from quorumlab.sim_core.results.records.categories import with_shares
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.batches import Batch
 from quorumlab.sim_core.results.series.curves import DrawMeans
 from quorumlab.sim_core.results.series.steps import steps_in_parts
-from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.arithmetic import Formula
@@ -60,74 +59,68 @@ class PointRuns(NamedTuple):
     """Whether times are left out, because only some of the runs have a value there."""
 
 
-def single_values(records: Sequence[RunRecord], y: str, ledger: Ledger) -> dict[str, PointRuns]:
+def single_values(runs: Runs, y: str, ledger: Ledger) -> dict[str, PointRuns]:
     """Return the runs of each point, by label.
 
     Raises:
         UserError: `y` is not one number of each run.
     """
-    finished = [run for run in records if run.state == State.FINISHED]
-    names = [entry.name for entry in entries_of(y, finished)]
+    names = [entry.name for entry in entries_of(y, runs.finished)]
     if names != [y]:
         raise UserError(f"y: {y} has several values. Choose one of {some(names)}")
     return {
-        label: _point_runs(runs, {r.replicate: [r.metrics.get(y)] for r in runs}, 1)
-        for label, runs in _ended(with_values(records, [y], ledger)).items()
+        label: PointRuns(own.values(y)[:, np.newaxis], own.is_lost.tolist())
+        for label, own in _ended(with_values(runs, [y], ledger)).items()
     }
 
 
-def doubts_on_categories(records: Sequence[RunRecord], y: str) -> list[Doubt]:
+def doubts_on_categories(runs: Runs, y: str) -> list[Doubt]:
     """Return a warning for each share in `y`, such as `end=ded`, whose value no run has."""
     if "=" not in y:
         return []
-    finished = [run for run in records if run.state == State.FINISHED]
-    operands = formula_of(y, metric_names(finished)).operands
-    first, *_ = with_shares(finished, operands)
-    return [
-        each for each in first.caveats.of_analysis if each not in finished[0].caveats.of_analysis
-    ]
+    operands = formula_of(y, runs.finished.names).operands
+    warnings = with_shares(runs.finished, operands).warnings
+    return [warning for warning in warnings if warning not in runs.warnings]
 
 
-def values_over_steps(
-    records: Sequence[RunRecord], y: str, ledger: Ledger, time: TimeConfig
-) -> dict[str, PointRuns]:
+def values_over_steps(runs: Runs, y: str, ledger: Ledger, time: TimeConfig) -> dict[str, PointRuns]:
     """Return the runs of each point, by label, with the values of a figure.
 
     Raises:
         UserError: `y` has no values at several steps, or the study must set `after_end`.
     """
-    formula, used, aligned = _series_of(records, y, ledger, None)
+    formula, used, aligned = _series_of(runs, y, ledger, None)
     steps = dict.fromkeys(aligned.labels, aligned.grid(used))
     return _over_time(
-        records, formula, used, aligned, steps, partial(time.at, first_step=aligned.first_step)
+        runs, formula, used, aligned, steps, partial(time.at, first_step=aligned.first_step)
     )
 
 
 def values_over_clock(
-    records: Sequence[RunRecord], asked: Threshold, ledger: Ledger, *, is_exact: bool
+    runs: Runs, asked: Threshold, ledger: Ledger, *, is_exact: bool
 ) -> dict[str, PointRuns]:
     """Return the runs of each point at some times of the clock `x`, with the values of a figure.
 
     Raises:
         UserError: `x` is no clock, `y` has no values at its times, or the study must set `after_end`.
     """
-    formula, used, aligned = _series_of(records, asked.y, ledger, asked.x)
+    formula, used, aligned = _series_of(runs, asked.y, ledger, asked.x)
     times = _times_of_points(aligned, used, asked.half_width, is_exact=is_exact)
-    return _over_time(records, formula, used, aligned, times)
+    return _over_time(runs, formula, used, aligned, times)
 
 
-def names_of_series(records: Sequence[RunRecord], ledger: Ledger) -> list[str]:
+def names_of_series(runs: Runs, ledger: Ledger) -> list[str]:
     """Return the names of the series that the runs have stored."""
-    source = Source(records, ledger=ledger, steps_of=partial(steps_in_parts, ledger))
-    return series_names(source, source.examples)
+    source = Source(runs, ledger=ledger, steps_of=partial(steps_in_parts, ledger))
+    return series_names(source, source.labels)
 
 
 def _series_of(
-    records: Sequence[RunRecord], y: str, ledger: Ledger, clock: str | None
+    runs: Runs, y: str, ledger: Ledger, clock: str | None
 ) -> tuple[Formula, list[str], AlignedRuns]:
     """Return the formula of `y`, the series in it, and their runs."""
-    source = Source(records, ledger=ledger)
-    series = names_of_series(records, ledger)
+    source = Source(runs, ledger=ledger)
+    series = names_of_series(runs, ledger)
     expect_known("factor or series", filter(None, [clock]), series)
     entries_over_time([Entry(y, y)], series, source, clock)
     formula = formula_of(y, series)
@@ -180,7 +173,7 @@ def _round_times(first: float, last: float, half_width: float | None) -> Values:
 
 
 def _over_time(
-    records: Sequence[RunRecord],
+    runs: Runs,
     formula: Formula,
     used: Sequence[str],
     aligned: AlignedRuns,
@@ -192,50 +185,35 @@ def _over_time(
     def compute(batch: Batch, places: Values, series: Mapping[str, Values]) -> Values:
         operands = {**series, aligned.clock or STEP: places}
         settings = {
-            name: np.array([[setting_of(run, name)] for run in batch.records], float)
+            name: numeric_settings(batch.records, name)[:, np.newaxis]
             for name in set(formula.operands) - operands.keys()
         }
         return evaluated(formula, operands | settings, (len(batch.records), len(places)))
 
-    draws = DrawMeans(records)
-    rows: dict[str, dict[int, Values]] = {}
+    draws = DrawMeans(runs)
+    curves: dict[str, dict[tuple[int, int], Values]] = {}
     for batch in aligned.batches(aligned.labels, max(map(len, grids.values()))):
         values = aligned.computed(batch, used, grids[batch.label], compute)
-        for run, row in zip(batch.records, values, strict=True):
-            for mean in draws.add("y", [run], row[np.newaxis])[1]:
-                number = run.replicate if run.draw is None else run.draw
-                rows.setdefault(batch.label, {})[number] = mean
+        pairings, means = draws.add("y", batch.records, values)
+        curves.setdefault(batch.label, {}).update(zip(pairings, means, strict=True))
     points = {}
-    for label, runs in _ended(records).items():
+    for label, own in _ended(runs).items():
         grid = grids.get(label, np.empty(0))
-        values, has_failed, *_ = _point_runs(runs, rows.get(label, {}), len(grid))
-        has_value = ~np.isnan(values[np.logical_not(has_failed)])
+        values = np.full((len(own), len(grid)), np.nan)
+        for row, pairing in enumerate(own.pairing):
+            values[row] = curves.get(label, {}).get(pairing, np.nan)
+        has_value = ~np.isnan(values[own.is_finished])
         has_any = has_value.any(axis=0)
         is_known = has_any & has_value.all(axis=0)
         times = [float(f"{time:.12g}") for time in time_at(grid[is_known])]
         is_cut = bool((has_any & ~is_known).any())
-        points[label] = PointRuns(values[:, is_known], has_failed, times, is_cut)
+        points[label] = PointRuns(values[:, is_known], own.is_lost.tolist(), times, is_cut)
     return points
 
 
-def _ended(records: Sequence[RunRecord]) -> dict[str, list[RunRecord]]:
+def _ended(runs: Runs) -> dict[str, Runs]:
     """Return the first runs of each point. Quick runs end first, so later ones are no fair sample."""
-    points: dict[str, list[RunRecord]] = {}
-    waiting = set[str]()
-    for run in per_draw(records):
-        runs = points.setdefault(run.label, [])
-        if run.state not in ENDED:
-            waiting.add(run.label)
-        elif run.label not in waiting:
-            runs.append(run)
-    return points
-
-
-def _point_runs(
-    runs: Sequence[RunRecord], rows: Mapping[int, Collection[float | None]], n_steps: int
-) -> PointRuns:
-    lacking = [None] * n_steps
-    values = np.array([rows.get(run.replicate, lacking) for run in runs], dtype=float)
-    return PointRuns(
-        values.reshape(len(runs), n_steps), [run.state != State.FINISHED for run in runs]
-    )
+    return {
+        label: own[np.logical_and.accumulate(own.has_ended)]
+        for label, own in per_draw(runs).by_point.items()
+    }

@@ -19,18 +19,19 @@ Such rules tend to stop slightly early, because a sample whose spread is small b
 
 from __future__ import annotations
 
-import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
+import numpy as np
+
 from quorumlab.sim_core.inference.selection import Race, Selection, race_of, select_best
+from quorumlab.sim_core.methods.history import of_each_point
 from quorumlab.sim_core.results.events import ROUNDING, are_many
 from quorumlab.sim_core.results.means.intervals import Interval, interval
-from quorumlab.sim_core.results.means.survivors import LOST, has_mean
-from quorumlab.sim_core.results.records.metric_columns import RunMetrics
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.means.survivors import has_mean
+from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.settings.design import UntilConfig
-from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, directed
+from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
 
 
 @dataclass(frozen=True)
@@ -64,22 +65,21 @@ def is_narrow(found: Interval, until: UntilConfig) -> bool:
     return by_width or (until.relative is not None and half <= until.relative * abs(found.mean))
 
 
-def stop_of(ended: Sequence[RunMetrics], until: UntilConfig, meanings: Meanings) -> Stop:
-    """Evaluate the stopping rule on the metrics of a point's replicates. A lost run has none."""
+def stop_of(runs: Runs, until: UntilConfig) -> Stop:
+    """Evaluate the stopping rule on those replicates of a point that have ended."""
+    ended = runs[runs.has_ended]
     intervals = {}
     for name in directed(until.metrics):
-        values = [metrics.get(name) for metrics in ended]
-        intervals[name] = interval(values if has_mean(values, name, meanings) else [])
+        values = optional(np.where(ended.is_finished, ended.values(name), np.nan))
+        intervals[name] = interval(values if has_mean(values, name, runs.meanings) else [])
     return Stop(
-        replicates=sum(map(bool, ended)),
+        replicates=len(ended.finished),
         reached=all(is_narrow(found, until) for found in intervals.values()),
         half_widths={name: found.half_width for name, found in intervals.items()},
     )
 
 
-def counts_so_far(
-    records: Sequence[RunRecord], n_points: int, until: UntilConfig, batch: int
-) -> list[int]:
+def counts_so_far(runs: Runs, n_points: int, until: UntilConfig, batch: int) -> list[int]:
     """Return how many replicates each point should have, given the results so far.
 
     A point gets another batch only after all its earlier replicates have a result.
@@ -87,65 +87,51 @@ def counts_so_far(
     `batch` replicates are added at a time.
     """
     if (race := race_of(until, batch)) is not None:
-        return _selection(records, n_points, race).counts
-    known: list[dict[int, RunMetrics]] = [{} for _ in range(n_points)]
-    for record in records:
-        if record.state == "finished":
-            known[record.point_index][record.replicate] = record.metrics
-    meanings = meanings_of(records)
-    return [_count_so_far(summaries, until, batch, meanings) for summaries in known]
+        return _selection(runs, n_points, race).counts
+    return [_count_so_far(own, until, batch) for own in of_each_point(runs.finished, n_points)]
 
 
-def _selection(records: Sequence[RunRecord], n_points: int, race: Race) -> Selection:
+def _selection(runs: Runs, n_points: int, race: Race) -> Selection:
     ((name, better),) = directed([race.metric]).items()
-    sign = 1 if (better or meanings_of(records).of(name).better) == Direction.HIGHER else -1
-    scores: list[dict[int, float]] = [{} for _ in range(n_points)]
-    for record in records:
-        if record.state == "finished":
-            value = record.metrics.get(name)
-            scores[record.point_index][record.replicate] = (
-                math.nan if value is None else sign * value
-            )
+    sign = 1 if (better or runs.meanings.of(name).better) == Direction.HIGHER else -1
+    scores = [
+        dict(zip(own.replicate.tolist(), (sign * own.values(name)).tolist(), strict=True))
+        for own in of_each_point(runs.finished, n_points)
+    ]
     return select_best(scores, race)
 
 
-def _count_so_far(
-    summaries: Mapping[int, RunMetrics], until: UntilConfig, batch: int, meanings: Meanings
-) -> int:
+def _count_so_far(finished: Runs, until: UntilConfig, batch: int) -> int:
     n = until.minimum or batch
-    while n < until.maximum and all(replicate in summaries for replicate in range(n)):
-        finished = [summaries[replicate] for replicate in range(n)]
-        if stop_of(finished, until, meanings).reached or _is_hopeless(finished, until, meanings):
+    while n < until.maximum and len(first := finished[finished.replicate < n]) == n:
+        if stop_of(first, until).reached or _is_hopeless(first, until):
             break
         n = min(n + (until.step or batch), until.maximum)
     return n
 
 
-def _is_hopeless(finished: Sequence[RunMetrics], until: UntilConfig, meanings: Meanings) -> bool:
+def _is_hopeless(finished: Runs, until: UntilConfig) -> bool:
     """Return whether a mean is infinite or missing, so that no further replicate can make it precise."""
     for name in directed(until.metrics):
-        values = [metrics.get(name) for metrics in finished]
-        is_missing = not (has_mean(values, name, meanings) or meanings.skips_missing(name))
-        if is_missing or any(math.isinf(value or 0.0) for value in values):
+        values = finished.values(name)
+        is_missing = np.isnan(values).any() and not finished.meanings.skips_missing(name)
+        if is_missing or np.isinf(values).any():
             return True
     return False
 
 
 def stops_of(
-    records: Sequence[RunRecord], labels: Sequence[str], until: UntilConfig | None, batch: int
+    runs: Runs, labels: Sequence[str], until: UntilConfig | None, batch: int
 ) -> dict[str, Stop]:
     """Evaluate the stopping rule for each point. Return an empty dict if there is no rule."""
     if until is None:
         return {}
-    ended: dict[str, list[RunMetrics]] = {label: [] for label in labels}
-    for record in records:
-        if record.state == "finished" or record.state in LOST:
-            ended[record.label].append({} if record.state in LOST else record.metrics)
-    if (race := race_of(until, batch)) is not None:
-        selection = _selection(records, len(labels), race)
-        undecided = set(selection.remaining if len(selection.remaining) > 1 else ())
-        return {
-            x: Stop(sum(map(bool, ended[x])), k not in undecided, {}) for k, x in enumerate(labels)
-        }
-    meanings = meanings_of(records)
-    return {label: stop_of(runs, until, meanings) for label, runs in ended.items()}
+    points = dict(zip(labels, of_each_point(runs, len(labels)), strict=True))
+    if (race := race_of(until, batch)) is None:
+        return {label: stop_of(own, until) for label, own in points.items()}
+    remaining = _selection(runs, len(labels), race).remaining
+    undecided = set(remaining if len(remaining) > 1 else ())
+    return {
+        label: Stop(len(own.finished), index not in undecided, {})
+        for index, (label, own) in enumerate(points.items())
+    }

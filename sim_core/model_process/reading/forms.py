@@ -24,7 +24,7 @@ class Table(NamedTuple):
     columns: Mapping[Any, Any]
     last_step: Any = None
     """If it has the column `step`: that of its last collection, which may have no rows."""
-    index: Sequence[str] = ()
+    levels: Sequence[str] = ()
     """The first columns, if they come from the index of a data frame."""
     unnamed: Sequence[str] = ()
     """Those of the index that had no name, and so only number or label the rows."""
@@ -146,7 +146,7 @@ def _of_data_frame(frame: Any) -> Table:
         is_numpy = type(values.dtype).__module__.startswith("numpy")
         columns[name] = values.to_numpy() if is_numpy else values.tolist()
     unnamed = [name for name, level in zip(columns, levels) if level.name is None]
-    return Table(columns, index=list(columns)[: len(levels)], unnamed=unnamed)
+    return Table(columns, levels=list(columns)[: len(levels)], unnamed=unnamed)
 
 
 def _check_width(n_columns: int) -> None:
@@ -181,7 +181,7 @@ def cells_by_label(table: Table) -> Values | None:
     (_, labels), *others = table.columns.items()
     if not all(map(is_label, labels)) or len(set(labels)) < len(labels):
         return None
-    if len(others) == 1 and not table.index:
+    if len(others) == 1 and not table.levels:
         return dict(zip(labels, others[0][1]))
     return {
         f"{name_of_key(name)}.{label}": cell

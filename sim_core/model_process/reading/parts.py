@@ -302,7 +302,7 @@ class PartsReader:
         elif numbers is not None:
             siblings = self._add_sibling(name, numbers, path, is_ordered=_has_dates(table))
             if len(index) == 1 and (places := _numbers_in(index[0])) is not None:
-                index_name = f"{name}.{table.index[0]}"
+                index_name = f"{name}.{table.levels[0]}"
                 self._add_series(index_name, places)
                 siblings.setdefault("indexes", {})[name] = index_name
                 if not table.unnamed and possible_clocks({index_name: places}):

@@ -10,14 +10,12 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values, are_events, scale_of, share_interval
-from quorumlab.sim_core.results.means.measurements import (
-    per_measurement,
-)
+from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.means.per_draw import per_draw
 from quorumlab.sim_core.results.means.survivors import ended_values, has_mean
 from quorumlab.sim_core.results.records.categories import category_names
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.formatting import (
     LARGEST_PLAIN,
@@ -54,7 +52,7 @@ class Interval:
         return self.ci_high / 2 - self.ci_low / 2
 
 
-def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -> Interval:
+def interval(values: Values | Sequence[float | None], *, is_binary: bool | None = None) -> Interval:
     """Return mean, sd and the 95 % t interval of the values that are defined.
 
     A metric that is 0 or 1 gets an exact interval. `is_binary` marks such a metric. By default, it
@@ -168,47 +166,46 @@ def mean_cell(found: Interval | None, *, with_count: bool) -> str:
     return in_words(found)
 
 
-def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
+def is_binary_metric(runs: Runs, name: str) -> bool:
     """Return whether a metric indicates an event: it is 0 or 1 in all runs, and is not a count.
 
     A metric with the same value in all runs is a constant instead, if it is not a share and the
     runs differ in other respects.
     """
-    if not are_events(record.metrics.get(name) for record in records):
+    values = runs.values(name)
+    distinct = np.unique(values[~np.isnan(values)])
+    if not are_events(distinct):
         return False
-    meaning = meanings_of(records).of(name)
-    if meaning.is_count or uses_no_randomness(records):
+    meaning = runs.meanings.of(name)
+    if meaning.is_count or uses_no_randomness(runs):
         return False
-    is_constant = len({record.metrics.get(name) for record in records} - {None}) == 1
-    peaks = (record.courses[name].peak for record in records if name in record.courses)
+    peaks = (courses[name].peak for courses in runs.courses if name in courses)
     return (
         meaning.is_share
-        or _is_of_category(records, name)
-        or not is_constant
-        or (are_events(peaks) and not replicates_differ(records))
+        or _is_of_category(runs, name)
+        or len(distinct) != 1
+        or (are_events(peaks) and not replicates_differ(runs))
     )
 
 
-def _is_of_category(records: Sequence[RunRecord], name: str) -> bool:
+def _is_of_category(runs: Runs, name: str) -> bool:
     """Return whether a name is a share such as `winner=red`, even if no run has that value."""
-    return "=" in name and any(
-        name.startswith(f"{category}=") for category in category_names(records)
-    )
+    return "=" in name and any(name.startswith(f"{category}=") for category in category_names(runs))
 
 
 def point_intervals(
-    records: Sequence[RunRecord],
+    runs: Runs,
     labels: Sequence[str],
     names: Sequence[str] | None = None,
 ) -> list[dict[str, Interval]]:
     """Return each point's intervals, for `names` or for all metrics."""
-    meanings = meanings_of(records)
-    has_draws = bool(records) and all(record.drawn for record in records)
-    names = metric_names(records) if names is None else names
-    records = per_draw(records)
+    meanings = runs.meanings
+    has_draws = bool(runs) and all(runs.drawn)
+    names = runs.names if names is None else names
+    runs = per_draw(runs)
     points: dict[str, dict[str, Interval]] = {label: {} for label in labels}
     for name in names:
-        measured_runs = per_measurement(records, name)
+        measured_runs = per_measurement(runs, name)
         is_binary = is_binary_metric(measured_runs, name)
         estimate = _with_range if has_draws and not is_binary else interval
         ended = ended_values(measured_runs, name)

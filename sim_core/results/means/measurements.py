@@ -11,16 +11,15 @@ stored values identify such runs, even in old ledgers. For example, the times 1.
 
 from __future__ import annotations
 
-import math
-from collections.abc import Hashable, Sequence
+from collections.abc import Iterable
 from dataclasses import replace
 from itertools import pairwise
 from statistics import fmean
 
-from quorumlab.sim_core.results.events import are_events
-from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
-from quorumlab.sim_core.runs.run_row import State
+import numpy as np
+
+from quorumlab.sim_core.results.events import Values, are_events
+from quorumlab.sim_core.results.runs import Flags, Runs, optional, positions
 from quorumlab.sim_core.settings.metrics.expressions import parse_threshold
 from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES
 
@@ -32,9 +31,9 @@ A gap is the difference between the mean costs of two points.
 """
 
 
-def resources_behind(records: Sequence[RunRecord], metric: str) -> set[str]:
+def resources_behind(runs: Runs, metric: str) -> set[str]:
     """Return the measures of time and memory that a metric, a threshold or a cost is made of."""
-    parts = meanings_of(records).cost_parts if _subject(metric) == COST else [metric]
+    parts = runs.meanings.cost_parts if _subject(metric) == COST else [metric]
     return set(map(_subject, parts)).intersection(RESOURCES)
 
 
@@ -43,80 +42,70 @@ def _subject(metric: str) -> str:
     return metric if threshold is None else threshold.metric
 
 
-def is_measured(records: Sequence[RunRecord], metric: str) -> bool:
+def is_measured(runs: Runs, metric: str) -> bool:
     """Return whether points may differ in a metric only because of measured time or memory."""
-    if not resources_behind(records, metric) or not any(run.stored.ledger_head for run in records):
+    if not resources_behind(runs, metric) or not any(each.ledger_head for each in runs.stored):
         return False
     if metric != COST:
         return True
-    runs = [run for run in records if _has_value(run, COST)]
-    points = dict[str, list[RunRecord]]()
-    for run in runs:
-        points.setdefault(run.label, []).append(run)
-    means = sorted(_mean(point_runs, COST) for point_runs in points.values())
+    priced = runs[_has_value(runs, COST)]
+    totals = priced.values(COST)
+    means = sorted(_mean(totals[rows]) for rows in positions(priced.label).values())
     gap = min((high - low for low, high in pairwise(means)), default=0.0)
-    costs = [run.timing.cost for run in runs] or [0.0]
+    costs: list[float] = [timing.cost for timing in priced.timing] or [0.0]
     return max(costs) - min(costs) >= NEGLIGIBLE * gap
 
 
-def shared_measurements(
-    records: Sequence[RunRecord], metric: str
-) -> dict[str, list[list[RunRecord]]]:
-    """Return the runs grouped by measurement, for the points with shared measurements."""
-    if not is_measured(records, metric):
+def shared_measurements(runs: Runs, metric: str) -> dict[str, list[list[int]]]:
+    """Return the positions of the runs of each measurement, for the points with shared measurements."""
+    if not is_measured(runs, metric):
         return {}
-    names = [PEAK] if PEAK in resources_behind(records, metric) else ["wall_seconds", "cpu_seconds"]
-    points: dict[str, list[RunRecord]] = {}
-    for run in records:
-        if _has_value(run, metric):
-            points.setdefault(run.label, []).append(run)
-    shared = {}
-    for label, runs in points.items():
-        readings = list(
-            zip(*([run.metrics.get(name) for run in runs] for name in names), strict=True)
-        )
-        if len(set(readings)) < len(runs):
-            groups: dict[Hashable, list[RunRecord]] = {}
-            for reading, run in zip(readings, runs, strict=True):
-                groups.setdefault(reading, []).append(run)
-            shared[label] = list(groups.values())
-    return shared
+    names = [PEAK] if PEAK in resources_behind(runs, metric) else ["wall_seconds", "cpu_seconds"]
+    rows = np.flatnonzero(_has_value(runs, metric))
+    readings = zip(runs.label[rows], *(optional(runs.values(n)[rows]) for n in names), strict=True)
+    points: dict[str, list[list[int]]] = {}
+    for (label, *_), places in positions(readings).items():
+        points.setdefault(label, []).append(rows[places].tolist())
+    return {label: groups for label, groups in points.items() if max(map(len, groups)) > 1}
 
 
-def per_measurement(records: Sequence[RunRecord], metric: str) -> Sequence[RunRecord]:
-    """Return one run for each measurement of a metric, or `records` itself if none is shared.
+def per_measurement(runs: Runs, metric: str) -> Runs:
+    """Return one run for each measurement of a metric, or `runs` itself if none is shared.
 
     These runs get a seed that no other point has, since they are not paired. Their values keep the
     spread of the measurements, and are centred on the mean of all runs, which the tables show.
     """
-    shared = shared_measurements(records, metric)
+    shared = shared_measurements(runs, metric)
     if not shared:
-        return records
-    kept = [run for run in records if run.label not in shared or not _has_value(run, metric)]
-    seeds = {label: -number for number, label in enumerate(shared, 1)}
-    columns = MetricColumns()
-
-    def unpaired(run: RunRecord, place: int, metrics: RunMetrics) -> RunRecord:
-        seed = seeds[run.label]
-        return replace(run, seed=seed, replicate=place, seed_is_given=False, metrics=metrics)
-
-    kept = [
-        unpaired(run, index, run.metrics) if run.label in shared else run
-        for index, run in enumerate(kept)
-    ]
+        return runs
+    of_runs = runs.values(metric)
+    is_shared = np.array([label in shared for label in runs.label])
+    kept = runs[~(is_shared & _has_value(runs, metric))]
+    values: list[float] = []
     for groups in shared.values():
-        values = [_mean(runs, metric) for runs in groups]
-        overall = fmean(values, [len(runs) for runs in groups])
-        shift = 0.0 if are_events(values) else overall - fmean(values)
-        for runs, value in zip(groups, values, strict=True):
-            kept.append(unpaired(runs[0], len(kept), columns.add({metric: value + shift})))
-    return kept
+        means = [_mean(of_runs[rows]) for rows in groups]
+        overall = fmean(means, [len(rows) for rows in groups])
+        shift = 0.0 if are_events(means) else overall - fmean(means)
+        values += [mean + shift for mean in means]
+    firsts = runs[[rows[0] for groups in shared.values() for rows in groups]]
+    return _unpaired(Runs.joined([kept, firsts.with_only_metrics({metric: values})]), shared)
 
 
-def _has_value(run: RunRecord, metric: str) -> bool:
-    value = run.metrics.get(metric)
-    return run.state == State.FINISHED and value is not None and math.isfinite(value)
+def _unpaired(runs: Runs, labels: Iterable[str]) -> Runs:
+    """Return the runs after giving those of some points a `pairing` that no other run has."""
+    seeds = {label: -number for number, label in enumerate(labels, 1)}
+    is_changed = [label in seeds for label in runs.label]
+    return runs.with_columns(
+        seed=map(seeds.get, runs.label, runs.seed, strict=True),
+        replicate=np.where(is_changed, np.arange(len(runs)), runs.replicate),
+    ).with_points(
+        lambda point: replace(point, has_given_seeds=False) if point.label in seeds else point
+    )
 
 
-def _mean(runs: Sequence[RunRecord], metric: str) -> float:
-    return sum((run.metrics[metric] or 0.0) for run in runs) / len(runs)
+def _has_value(runs: Runs, metric: str) -> Flags:
+    return runs.is_finished & np.isfinite(runs.values(metric))
+
+
+def _mean(values: Values) -> float:
+    return float(sum(values.tolist()) / len(values))

@@ -14,13 +14,10 @@ from collections.abc import Iterable, Iterator, Sequence
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, whole_runs
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import counted
-
-LOST = (State.FAILED, State.QUARANTINED)
 
 
 def has_mean(values: Values | Sequence[float | None], name: str, meanings: Meanings) -> bool:
@@ -33,22 +30,20 @@ def has_mean(values: Values | Sequence[float | None], name: str, meanings: Meani
     return bool(n_missing < len(values) and (not n_missing or meanings.skips_missing(name)))
 
 
-def ended_values(records: Iterable[RunRecord], name: str) -> dict[str, list[float | None]]:
+def ended_values(runs: Runs, name: str) -> dict[str, list[float | None]]:
     """Return the value of each run that has ended, by label. That of a lost run is None."""
+    has_ended = runs.has_ended
+    values = np.where(runs.is_finished, runs.values(name), np.nan)
     points: dict[str, list[float | None]] = {}
-    for run in records:
-        if run.state == State.FINISHED:
-            points.setdefault(run.label, []).append(run.metrics.get(name))
-        elif run.state in LOST:
-            points.setdefault(run.label, []).append(None)
+    for label, value in zip(runs.label[has_ended], optional(values[has_ended]), strict=True):
+        points.setdefault(label, []).append(value)
     return points
 
 
-def points_with_mean(records: Sequence[RunRecord], name: str) -> set[str]:
+def points_with_mean(runs: Runs, name: str) -> set[str]:
     """Return the labels of the points that have a mean of a metric."""
-    meanings = meanings_of(records)
-    points = ended_values(records, name).items()
-    return {label for label, values in points if has_mean(values, name, meanings)}
+    points = ended_values(runs, name).items()
+    return {label for label, values in points if has_mean(values, name, runs.meanings)}
 
 
 def ways_to_a_mean(name: str) -> str:
@@ -56,49 +51,43 @@ def ways_to_a_mean(name: str) -> str:
     return f"Write fill({name}, 0) to count them as 0, or observed({name}) to leave them out"
 
 
-def on_missing_values(records: Sequence[RunRecord], names: Iterable[str]) -> Iterator[Doubt]:
+def on_missing_values(runs: Runs, names: Iterable[str]) -> Iterator[Doubt]:
     """Yield one warning if some finished runs of a point have a value of a metric, and others none."""
-    meanings = meanings_of(records)
-    finished = [run for run in records if run.state == State.FINISHED]
-    withheld: dict[str, list[Values]] = {}
+    withheld: dict[str, list[list[float | None]]] = {}
     for name in dict.fromkeys(names):
-        for values in ended_values(finished, name).values():
-            runs = np.array(values, dtype=np.float64)
-            if not (has_mean(runs, name, meanings) or np.isnan(runs).all()):
-                withheld.setdefault(name, []).append(runs)
+        for values in ended_values(runs.finished, name).values():
+            if values.count(None) < len(values) and not has_mean(values, name, runs.meanings):
+                withheld.setdefault(name, []).append(values)
     if withheld:
         first, points = next(iter(withheld.items()))
-        runs = np.concatenate(points)
-        n_missing = np.isnan(runs).sum()
+        n_missing = sum(values.count(None) for values in points)
         yield Doubt(
             "missing-values",
             f"{{subject}} has no mean at {counted(len(points), 'point')}, where {n_missing:,} of "
-            f"{len(runs):,} runs {'has' if n_missing == 1 else 'have'} no value",
+            f"{sum(map(len, points)):,} runs {'has' if n_missing == 1 else 'have'} no value",
             tuple(withheld),
             ways_to_a_mean(first),
         )
 
 
-def lost_runs(records: Sequence[RunRecord]) -> Counter[str]:
+def lost_runs(runs: Runs) -> Counter[str]:
     """Return the number of lost runs of each point that has any, by label."""
-    return Counter(record.label for record in records if record.state in LOST)
+    return Counter(runs.label[runs.is_lost])
 
 
-def runs_of_whole_points(records: Sequence[RunRecord]) -> list[RunRecord]:
+def runs_of_whole_points(runs: Runs) -> Runs:
     """Return the finished runs of the points that have lost none."""
-    lost = lost_runs(records)
-    return [run for run in records if run.state == State.FINISHED and run.label not in lost]
+    return runs.finished.of_points(runs.points.keys() - lost_runs(runs))
 
 
-def on_lost_runs(records: Sequence[RunRecord]) -> Iterator[Doubt]:
+def on_lost_runs(runs: Runs) -> Iterator[Doubt]:
     """Yield a warning that names the points without a mean, if there are any."""
-    lost = lost_runs(records)
+    lost = lost_runs(runs)
     if lost:
-        runs = whole_runs(records)
         yield Doubt(
             "lost-runs",
-            f"{lost_runs(runs).total():,} of {len(runs):,} runs have failed or are quarantined, so there "
-            "are no means for {subjects}",
+            f"{runs.whole.is_lost.sum():,} of {len(runs.whole):,} runs have failed or are quarantined, "
+            "so there are no means for {subjects}",
             tuple(lost),
             "The table of runs has the errors, and observed(NAME) gives the mean of the other runs.",
         )

@@ -55,23 +55,19 @@ undefined at some points, and would seem to fall where few runs end.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import chain, compress
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from quorumlab.sim_core.results.events import Values, are_events
 from quorumlab.sim_core.results.outcomes.named import outcomes_of_settings
 from quorumlab.sim_core.results.outcomes.proposals import Proposal, Proposer
 from quorumlab.sim_core.results.records.categories import codes, share_outcomes
-from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.results.records.state_counts import summaries_of_codes
+from quorumlab.sim_core.results.runs import Flags, Runs, optional
 from quorumlab.sim_core.runs.points.point_values import flatten
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
     MISSING,
@@ -84,8 +80,8 @@ from quorumlab.sim_core.settings.metrics.names import PREFIX, own_name, stored_n
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome, Statistic
 from quorumlab.sim_core.text.messages import joined
 
-Evaluate = Callable[[Sequence[str]], Sequence[Mapping[str, float | None]]]
-"""Returns each run's values of some expressions, omitting those that cannot be evaluated."""
+Evaluate = Callable[[Sequence[str]], Mapping[str, Values]]
+"""Returns the column of each of some expressions, omitting those that cannot be evaluated."""
 NOTABLE = 0.05
 """The minimum share of runs without a value that gets an outcome. Less only gets a caution."""
 BEFORE_LENGTH = 4
@@ -94,12 +90,12 @@ EXTREMES = (".min", ".max")
 
 
 def with_outcomes(
-    runs: Sequence[RunRecord],
+    runs: Runs,
     evaluate: Evaluate,
     named_by_us: Collection[str] = (LENGTH,),
     kept: Sequence[Outcome] = (),
-) -> list[RunRecord]:
-    """Return the runs with the outcomes' values in their `metrics`, and their list in `meanings`.
+) -> Runs:
+    """Return the runs with the outcomes' values as metrics, and their list in `meanings`.
 
     To compare two experiments, pass the runs of both, so that they get the same outcomes.
 
@@ -111,11 +107,11 @@ def with_outcomes(
         kept: The outcomes of an earlier choice. They come first, regardless of how the runs behave
             now.
     """
-    meanings = meanings_of(runs)
-    known = metric_names(runs)
-    finished = [run for run in runs if run.state == State.FINISHED]
+    meanings = runs.meanings
+    known = runs.names
+    finished = runs.finished
     if meanings.defined:
-        return with_chosen(runs, [run.metrics for run in runs], outcomes=_given(runs))
+        return with_chosen(runs, outcomes=_given(runs))
     metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
     metrics = [
         name if meanings.is_asked_for(name) else meanings.series_of(name) for name in metrics
@@ -128,21 +124,17 @@ def with_outcomes(
         named_by_us = [*named_by_us, LENGTH]
     chooser = _Chooser(finished, meanings, metrics, named_by_us)
     if not finished or not (shares or coded or any(map(chooser.is_open, metrics))):
-        return list(runs)
+        return runs
     proposals = {metric: chooser.proposal(metric) for metric in metrics} | shares
     names = [
         outcome.name
         for proposal in proposals.values()
         for outcome in (*proposal.first, *proposal.further)
     ]
-    values = [run.metrics for run in runs]
     names += [outcome.name for outcome in kept]
     wanted = [name for name in dict.fromkeys(names) if name not in known]
-    if wanted:
-        columns = MetricColumns()
-        pairs = zip(values, evaluate(wanted), strict=True)
-        values = [columns.add({**stored, **evaluated}) for stored, evaluated in pairs]
-    table = _Table(finished, list(compress(values, (run.state == State.FINISHED for run in runs))))
+    runs = runs.with_metrics(evaluate(wanted) if wanted else {})
+    table = _Table(runs.finished)
     if LENGTH not in known and LENGTH in proposals and len({*table.values(LENGTH)}) == 1:
         del proposals[LENGTH]  # a series has ended early, but its run has not
     outcomes = chooser.ordered(proposals, table)
@@ -151,19 +143,20 @@ def with_outcomes(
         *kept_outcomes.values(),
         *(outcome for outcome in outcomes if outcome.name not in kept_outcomes),
     ]
+    for name, event in table.events.items():
+        runs = runs.with_metrics({name: event.evaluate(runs.values(event.metric))})
     return with_chosen(
         runs,
-        map(table.with_events, runs, values, strict=True),
         outcomes=tuple(outcomes),
         added=tuple(name for name in table.names if name not in known),
         notes=tuple(chooser.notes(outcomes)),
     )
 
 
-def _given(runs: Sequence[RunRecord]) -> tuple[Outcome, ...]:
+def _given(runs: Runs) -> tuple[Outcome, ...]:
     """Return the outcomes that the study names. Those that only rescale settings come last."""
-    known = metric_names(runs)
-    given = [Outcome(name, name, is_given=True) for name in meanings_of(runs).defined]
+    known = runs.names
+    given = [Outcome(name, name, is_given=True) for name in runs.meanings.defined]
     given = [outcome for outcome in given if outcome.name in known]
     rescaled = outcomes_of_settings(runs)
     results = [outcome for outcome in given if outcome.name not in rescaled]
@@ -175,29 +168,21 @@ def _given(runs: Sequence[RunRecord]) -> tuple[Outcome, ...]:
     return (*results, *minor) if results else tuple(given)
 
 
-def with_chosen(
-    runs: Sequence[RunRecord], metrics: Iterable[RunMetrics], **chosen: Any
-) -> list[RunRecord]:
-    """Return the runs with new metrics, and with the `chosen` fields set in their meanings."""
-    # The runs of each experiment share their descriptions, such as units, and keep them.
-    distinct = {id(run.meanings): run.meanings for run in runs}
-    meanings = {key: replace(original, **chosen) for key, original in distinct.items()}
-    return [
-        replace(run, metrics=run_metrics, meanings=meanings[id(run.meanings)])
-        for run, run_metrics in zip(runs, metrics, strict=True)
-    ]
+def with_chosen(runs: Runs, **chosen: Any) -> Runs:
+    """Return the runs with the `chosen` fields set in their meanings."""
+    return runs.with_meanings(replace(runs.meanings, **chosen))
 
 
-def _have_unequal_ends(runs: Sequence[RunRecord], metric: str) -> bool:
+def _have_unequal_ends(runs: Runs, metric: str) -> bool:
     """Return whether the runs of another program's table end at different steps."""
-    return len({run.courses[metric].end for run in runs if metric in run.courses}) > 1
+    return len({courses[metric].end for courses in runs.courses if metric in courses}) > 1
 
 
-def suggestions(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[Outcome]:
+def suggestions(runs: Runs, metrics: Sequence[str]) -> Iterator[Outcome]:
     """Yield a better outcome for each metric that is a last value only because it was named."""
-    meanings = meanings_of(runs)
-    described = {metric for run in runs for metric in run.courses}
-    chooser = _Chooser([run for run in runs if run.state == State.FINISHED], meanings)
+    meanings = runs.meanings
+    described = set().union(*runs.courses)
+    chooser = _Chooser(runs.finished, meanings)
     for metric in metrics:
         outcome = meanings.outcome(metric)
         if metric in described and (outcome is None or outcome.is_given):
@@ -207,44 +192,25 @@ def suggestions(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[O
 
 
 class _Table:
-    """The values of the finished runs."""
+    """The values of the finished runs, with the outcomes that are derived from others."""
 
-    def __init__(self, runs: Sequence[RunRecord], metrics: Sequence[RunMetrics]) -> None:
+    def __init__(self, runs: Runs) -> None:
         self.runs = runs
-        self.metrics = metrics
-        self.names = dict.fromkeys(chain.from_iterable(metrics))
-        self._events: dict[str, Threshold] = {}
-        self._values: dict[str, Values] = {}
-        self._columns = MetricColumns()
+        self.names = dict.fromkeys(runs.names)
+        self.events: dict[str, Threshold] = {}
 
     def values(self, name: str) -> Values:
         """Return a value for each run, with NaN for a missing one."""
-        if name not in self._values:
-            event = self._events.get(name)
-            if event:
-                run_values = [event.evaluate(metrics.get(event.metric)) for metrics in self.metrics]
-            else:
-                run_values = [metrics.get(name) for metrics in self.metrics]
-            self._values[name] = np.array(run_values, dtype=np.float64)
-        return self._values[name]
+        event = self.events.get(name)
+        return event.evaluate(self.values(event.metric)) if event else self.runs.values(name)
 
     def add_event(self, name: str) -> str:
         """Add a metric that is derived from another, such as `length<100`, and return its name."""
         event = parse_threshold(name)
         assert event is not None
-        self._events[name] = event
+        self.events[name] = event
         self.names[name] = None
-        self._values.pop(name, None)
         return name
-
-    def with_events(self, run: RunRecord, metrics: RunMetrics) -> RunMetrics:
-        """Return the metrics of a run, with those of `add_event`."""
-        if run.state != State.FINISHED or not self._events:
-            return metrics
-        events = {
-            name: event.evaluate(metrics.get(event.metric)) for name, event in self._events.items()
-        }
-        return self._columns.add({**metrics, **events})
 
 
 class _Chooser:
@@ -252,7 +218,7 @@ class _Chooser:
 
     def __init__(
         self,
-        runs: Sequence[RunRecord],
+        runs: Runs,
         meanings: Meanings,
         metrics: Sequence[str] = (),
         named_by_us: Collection[str] = (),
@@ -301,10 +267,7 @@ class _Chooser:
         lengths = table.values(LENGTH)
         limit = np.nanmax(lengths)
         is_table = self.series.is_table
-        pairs = zip(table.runs, table.metrics, strict=True)
-        is_recorded_length = all(
-            metrics.get(LENGTH) == run.details.get(LENGTH) for run, metrics in pairs
-        )
+        is_recorded_length = optional(lengths) == table.runs.detail(LENGTH)
         has_limit = (lengths == limit).sum() > 1 if is_table else self.series.horizons == {limit}
         if (is_recorded_length or is_table) and has_limit and (lengths < limit).any():
             words = f"the share of runs that end before step {limit:,.12g}"
@@ -379,8 +342,8 @@ class _Chooser:
             return False
         first_by_label: dict[str, float] = {}
         first_values = [
-            first_by_label.setdefault(run.label, value)
-            for run, value in zip(table.runs, values.tolist(), strict=True)
+            first_by_label.setdefault(label, value)
+            for label, value in zip(table.runs.label, values.tolist(), strict=True)
         ]
         return _are_equal(values, np.array(first_values))
 
@@ -473,9 +436,8 @@ def _is_by_chance(name: str, table: _Table) -> bool:
     return _differs_within_point(np.isfinite(table.values(name)), table)
 
 
-def _differs_within_point(flags: NDArray[np.bool_], table: _Table) -> bool:
-    labels = [run.label for run in table.runs]
-    return len({*zip(labels, flags.tolist(), strict=True)}) > len({*labels})
+def _differs_within_point(flags: Flags, table: _Table) -> bool:
+    return len({*zip(table.runs.label, flags.tolist(), strict=True)}) > len(table.runs.points)
 
 
 def _are_equal(values: Values, others: Values) -> bool:
@@ -483,15 +445,14 @@ def _are_equal(values: Values, others: Values) -> bool:
     return bool(np.isclose(values / 2, others / 2, rtol=1e-9, atol=0, equal_nan=True).all())
 
 
-def _settings(runs: Sequence[RunRecord]) -> Iterator[Values]:
+def _settings(runs: Runs) -> Iterator[Values]:
     """Yield the numbers that the runs were given: each numeric setting, and the seed."""
-    point_settings: dict[str, dict[str, Any]] = {}
-    for run in runs:
-        if run.label not in point_settings:
-            point_settings[run.label] = flatten({"parameters": run.config.get("parameters") or {}})
-            point_settings[run.label] |= run.point
+    point_settings = {
+        label: flatten({"parameters": point.config.get("parameters") or {}}) | point.values
+        for label, point in runs.points.items()
+    }
     for key in dict.fromkeys(key for settings in point_settings.values() for key in settings):
         values = {label: settings.get(key) for label, settings in point_settings.items()}
         if all(isinstance(value, int | float) and abs(value) < 1e300 for value in values.values()):
-            yield np.array([values[run.label] for run in runs], dtype=np.float64)
-    yield np.array([run.model_seed for run in runs], dtype=np.float64)
+            yield np.array([values[label] for label in runs.label], dtype=np.float64)
+    yield np.array(runs.model_seed.tolist(), dtype=np.float64)

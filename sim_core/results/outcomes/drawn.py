@@ -14,12 +14,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+import numpy as np
+
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.outcomes.choice import with_chosen
 from quorumlab.sim_core.results.outcomes.expressions import with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in, is_numeric_setting
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
@@ -27,12 +29,12 @@ from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome, Statistic
 
 
-def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord]:
+def with_drawn_outcomes(ledger: Ledger, runs: Runs) -> Runs:
     """Return runs whose outcomes begin with those of the figures. The others must be chosen already."""
-    meanings = meanings_of(runs)
+    meanings = runs.meanings
     if not meanings.figures:
         return runs
-    known = metric_names(runs)
+    known = runs.names
     chosen = meanings.outcomes or [
         Outcome(name, meanings.series_of(name), is_given=True)
         for name in (*meanings.main(known), *meanings.beyond_limit(known))
@@ -56,7 +58,7 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
     wanted = dict.fromkeys([*final, *(outcome.name for outcome in (*of_lists, *starts.values()))])
     for name in (name for name in wanted if name not in known):
         evaluated = _with_value(ledger, evaluated, name)
-    names = metric_names(evaluated)
+    names = evaluated.names
     # The items of these lists are observations, so their last value or their peak means nothing.
     observed = {outcome.metric for outcome in of_lists if outcome.name in names}
     observed -= {operand for name in meanings.figures.keys() - means for operand in _operands(name)}
@@ -82,20 +84,19 @@ def with_drawn_outcomes(ledger: Ledger, runs: list[RunRecord]) -> list[RunRecord
     first = [drawn[name] for name in dict.fromkeys([*meanings.defined, *drawn]) if name in drawn]
     return with_chosen(
         evaluated,
-        [run.metrics for run in evaluated],
         outcomes=(*first, *(outcome for outcome in chosen if outcome.name not in drawn)),
         added=(*meanings.added, *(name for name in names if name not in known)),
         drawn=drawings_of,
     )
 
 
-def _clocks(ledger: Ledger, runs: Sequence[RunRecord]) -> set[str]:
+def _clocks(ledger: Ledger, runs: Runs) -> set[str]:
     """Return the names that make a figure a course in time if they are its `x`."""
-    meanings = meanings_of(runs)
-    clocks = {STEP}.union(*(run.courses for run in runs))
+    meanings = runs.meanings
+    clocks = {STEP}.union(*runs.courses)
     if not meanings.defined:  # with named outcomes, other series have no courses
         return clocks
-    examples = [run for run in runs if run.metrics][:1]
+    examples = runs[runs.has_result][:1]
     stored = stored_series(ledger, examples) if examples else {}
     across = {each.x for drawings in meanings.figures.values() for each in drawings}
     keys = {name: key for name, key in stored.items() if name in across}
@@ -104,13 +105,13 @@ def _clocks(ledger: Ledger, runs: Sequence[RunRecord]) -> set[str]:
     return clocks
 
 
-def _with_value(ledger: Ledger, runs: list[RunRecord], name: str) -> list[RunRecord]:
+def _with_value(ledger: Ledger, runs: Runs, name: str) -> Runs:
     """Return the runs with the value of a `y`, if it has any."""
     try:
         evaluated = with_expressions(ledger, runs, [name])
     except UserError:  # drawing the figure reports it, and it must not prevent the answer
         return runs
-    return evaluated if any(run.metrics.get(name) is not None for run in evaluated) else runs
+    return runs if np.isnan(evaluated.values(name)).all() else evaluated
 
 
 def _operands(name: str) -> Sequence[str]:
@@ -118,31 +119,31 @@ def _operands(name: str) -> Sequence[str]:
     return formula.operands if formula else [name]
 
 
-def _lists_of(name: str, drawings: Sequence[Drawing], runs: Sequence[RunRecord]) -> list[str]:
+def _lists_of(name: str, drawings: Sequence[Drawing], runs: Runs) -> list[str]:
     """Return the lists whose distribution a `y` shows, or would show with `each`."""
     if lists := lists_in(name):
         return list(lists.values())
     if not all(drawing.is_distribution for drawing in drawings):
         return []
-    returned = {metric for run in runs if run.horizon == 1 for metric in run.courses}
+    returned = set().union(*runs.courses[runs.horizon == 1])
     return [operand for operand in _operands(name) if operand in returned]
 
 
-def _starts(runs: Sequence[RunRecord], series: Sequence[str]) -> dict[str, Outcome]:
+def _starts(runs: Runs, series: Sequence[str]) -> dict[str, Outcome]:
     """Return the first value of each series that a single point would describe by its last alone."""
-    meanings = meanings_of(runs)
-    if len({run.label for run in runs}) > 1:
+    meanings = runs.meanings
+    if len(runs.points) > 1:
         return {}
     return {
         name: Outcome(f"{name}[0]", name, words=f"the first value of {name}", detail="first value")
         for name in series
         if [each for each in meanings.outcomes if each.metric == name] == [Outcome(name, name)]
-        and any(name in run.courses for run in runs)
+        and any(name in courses for courses in runs.courses)
     }
 
 
-def _varies(runs: Sequence[RunRecord], name: str) -> bool:
-    return len({run.metrics.get(name) for run in runs} - {None}) > 1
+def _varies(runs: Runs, name: str) -> bool:
+    return len({*optional(runs.values(name))} - {None}) > 1
 
 
 def _mean_of_items(name: str) -> Outcome:
@@ -150,7 +151,7 @@ def _mean_of_items(name: str) -> Outcome:
     return Outcome(f"mean({name})", name, Statistic.MEAN, words, "mean of all its values")
 
 
-def _is_theory(name: str, runs: Sequence[RunRecord], known: Collection[str]) -> bool:
+def _is_theory(name: str, runs: Runs, known: Collection[str]) -> bool:
     """Return whether a `y` is computed from the settings alone."""
     return name not in known and all(
         operand not in known and is_numeric_setting(runs, operand) for operand in _operands(name)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from functools import lru_cache
 from itertools import chain
 
 import numpy as np
@@ -13,7 +12,6 @@ import numpy as np
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.results.outcomes.formulas import (
     arithmetic_in,
     expect_one_length,
@@ -23,13 +21,8 @@ from quorumlab.sim_core.results.outcomes.formulas import (
     with_formulas,
 )
 from quorumlab.sim_core.results.records.categories import with_shares
-from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
-from quorumlab.sim_core.results.records.record import (
-    RunRecord,
-    meanings_of,
-    metric_names,
-    with_metrics,
-)
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import (
     knows_length,
     length_of,
@@ -49,7 +42,7 @@ from quorumlab.sim_core.settings.metrics.expressions import (
     parse_expression,
     parse_threshold,
 )
-from quorumlab.sim_core.settings.metrics.meanings import directed
+from quorumlab.sim_core.settings.metrics.meanings import Meanings, directed
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -57,24 +50,22 @@ NO_VALUES = np.empty(0)
 
 
 @many_reads()
-def with_expressions(
-    ledger: Ledger, records: Sequence[RunRecord], names: Iterable[str]
-) -> list[RunRecord]:
+def with_expressions(ledger: Ledger, runs: Runs, names: Iterable[str]) -> Runs:
     """Return the runs of one experiment with a metric for each expression or formula in `names`.
 
     A name is a metric that the model reports, or else an expression such as `max(ill)`, or else a
-    formula such as `max(ill) / size`. Other names are left for `expect_named` to reject. Caveats are
-    added to the `warnings` of the runs.
+    formula such as `max(ill) / size`. Other names are left for `expect_named` to reject. Warnings are
+    added to the runs.
 
     Raises:
-        ConfigurationError: A name in a formula is ambiguous; see `formulas.setting_of`.
+        ConfigurationError: A name in a formula is ambiguous; see `formulas.setting_values`.
     """
     wanted = list(directed(names))
     # Without steps, `length>5` is a formula of the parameter, and no threshold on the steps.
-    is_parameter = any(map(is_length_a_parameter, records[:1]))
+    is_parameter = bool(wanted) and is_length_a_parameter(runs)
     plain = [name for name in wanted if name == LENGTH or not (is_parameter and uses_length(name))]
-    runs = _with_plain_expressions(ledger, records, plain)
-    known = metric_names(runs) if wanted else []
+    runs = _with_plain_expressions(ledger, runs, plain)
+    known = runs.names if wanted else []
     formulas = {
         name: formula for name in wanted if name not in known and (formula := arithmetic_in(name))
     }
@@ -82,7 +73,7 @@ def with_expressions(
         return runs
     operands = list(chain.from_iterable(formula.operands for formula in formulas.values()))
     with_operands = _with_plain_expressions(ledger, runs, operands)
-    known = metric_names(with_operands)
+    known = with_operands.names
     unknown = {name for name in operands if not (name in known or is_numeric_setting(runs, name))}
     formulas = {
         name: formulas[name] for name in formulas if unknown.isdisjoint(formulas[name].operands)
@@ -90,26 +81,24 @@ def with_expressions(
     return with_formulas(with_operands, formulas) if formulas else runs
 
 
-def _with_plain_expressions(
-    ledger: Ledger, records: Sequence[RunRecord], wanted: Sequence[str]
-) -> list[RunRecord]:
-    reported = metric_names(records) if wanted else []
+def _with_plain_expressions(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -> Runs:
+    reported = runs.names if wanted else []
     wanted = [name for name in wanted if name not in reported]
     if any("=" in name for name in wanted):
-        records = with_shares(records, wanted)
-        reported = metric_names(records)
+        runs = with_shares(runs, wanted)
+        reported = runs.names
         wanted = [name for name in wanted if name not in reported]
     if not wanted:
-        return list(records)
+        return runs
     thresholds = {text: threshold for text in wanted if (threshold := parse_threshold(text))}
     if thresholds:
         others = [thresholds[text].metric if text in thresholds else text for text in wanted]
-        return _with_thresholds(with_expressions(ledger, records, others), thresholds)
-    ended = [record for record in records if record.metrics]
+        return _with_thresholds(with_expressions(ledger, runs, others), thresholds)
+    ended = runs[runs.has_result]
     stored = stored_series(ledger, ended, with_columns=True)
-    for parsed in filter(None, (parse_expression(text, stored) for text in wanted)):
-        if all(is_in_empty(run.details, parsed.series) for run in ended) and ended:
-            stored.setdefault(parsed.series, parsed.series)
+    for each in filter(None, (parse_expression(text, stored) for text in wanted)):
+        if ended and all(is_in_empty(details, each.series) for details in ended.details):
+            stored.setdefault(each.series, each.series)
     expressions = {
         text: replace(parsed, series=stored[parsed.series], clock=stored.get(parsed.clock or ""))
         for text in wanted
@@ -122,100 +111,73 @@ def _with_plain_expressions(
     if may_be_of_tables(ended, rest):
         from quorumlab.sim_core.results.tables.table_metrics import TableMetrics  # imports pandas
 
-        records = TableMetrics(ledger.workspace, records).added(rest)
+        runs = TableMetrics(ledger.workspace, runs).added(rest)
     needs_length = bool(lengths) or any(expression.window for expression in expressions.values())
-    needs_all = needs_length and not all(map(knows_length, ended))
+    needs_all = needs_length and not all(map(knows_length, ended.each()))
     used = {
         name
         for expression in expressions.values()
         for name in (expression.series, expression.clock)
         if name
     }
-    axes = meanings_of(ended).axes
+    axes = ended.meanings.axes
     needed = {*stored.values()} if needs_all else used | {axes[name] for name in used & axes.keys()}
-    read = ((run, {}) for run in ended) if needed == set() else series_of(ledger, ended, needed)
-    columns = MetricColumns()
-    values: dict[int, RunMetrics] = {}
-    caveats: dict[int, list[Doubt]] = {}
-    for record, series in read:
-        results, doubts = _evaluate(expressions, record, series)
+    if not (ended and (expressions or lengths)):
+        return runs
+    read = series_of(ledger, ended, needed) if needed else ((run, {}) for run in ended.each())
+    columns = {text: np.full(len(runs), np.nan) for text in (*expressions, *lengths)}
+    problems = Counter[tuple[str, str, str]]()
+    for row, (run, series) in zip(np.flatnonzero(runs.has_result).tolist(), read, strict=True):
         for text in lengths:
-            results[text] = float(length_of(record, series))
-        values[record.number] = columns.add(results)
-        if doubts:
-            caveats[record.number] = doubts
-    counts = Counter(caveat for run_caveats in caveats.values() for caveat in run_caveats)
-    counted = {
-        caveat: replace(caveat, message=f"{caveat.message} in {count:,} of {len(ended):,} runs")
-        for caveat, count in counts.items()
-    }
-    runs = with_metrics(records, lambda record: values.get(record.number, {}))
-    for index, run in enumerate(runs):
-        if run.number in caveats:
-            runs[index] = run.with_warnings([counted[caveat] for caveat in caveats[run.number]])
-    return runs
+            columns[text][row] = length_of(run, series)
+        for text, expression in expressions.items():
+            if run.stored.scales.get(expression.series, 1) is None:  # the warning on units says why
+                continue
+            value = _value(expression, run, series, runs.meanings)
+            columns[text][row] = np.nan if value is None else value
+            if problem := _problem(expression, value, run, series):
+                problems[text, *problem] += 1
+    return runs.with_metrics(columns).with_warnings(
+        Doubt(code, f"{text} {problem} in {count:,} of {len(ended):,} runs", (text,))
+        for (text, code, problem), count in problems.items()
+    )
 
 
-def _with_thresholds(
-    records: Sequence[RunRecord], thresholds: Mapping[str, Threshold]
-) -> list[RunRecord]:
-    known = metric_names(records)
-    thresholds = {
-        text: threshold for text, threshold in thresholds.items() if threshold.metric in known
-    }
-
-    def events(run: RunRecord) -> Metrics:
-        if not run.metrics:
-            return {}
-        return {
-            text: threshold.evaluate(run.metrics.get(threshold.metric))
-            for text, threshold in thresholds.items()
-        }
-
-    return with_metrics(records, events)
+def _with_thresholds(runs: Runs, thresholds: Mapping[str, Threshold]) -> Runs:
+    known = {text: each for text, each in thresholds.items() if runs.has(each.metric)}
+    return runs.with_metrics(
+        {text: each.evaluate(runs.values(each.metric)) for text, each in known.items()}
+    )
 
 
-@lru_cache(maxsize=1_024)
-def _caveat(code: str, text: str, problem: str) -> Doubt:
-    """Return a warning about an expression. It is cached, so that all affected runs share it."""
-    return Doubt(code, f"{text} {problem}", (text,))
+def _problem(
+    expression: Expression, value: float | None, run: RunRecord, series: Series
+) -> tuple[str, str] | None:
+    """Return the code and the words of a warning about the value of an expression in one run."""
+    if value is None and expression.clock is not None:
+        return (
+            "undefined",
+            f"is undefined: {expression.clock} does not rise, or has another length,",
+        )
+    if value is None:
+        reason = "meets the condition" if expression.condition else "has a value for it"
+        return "undefined", f"is undefined: no step {reason}"
+    n_values = np.count_nonzero(~np.isnan(series.get(expression.series, NO_VALUES)))
+    if n_values == 1 and not _is_list(run, expression.series):
+        return "single-value", "comes from a single value, not from a series,"
+    return None
 
 
-def _evaluate(
-    expressions: Mapping[str, Expression], record: RunRecord, series: Series
-) -> tuple[Metrics, list[Doubt]]:
-    """Return the value of each expression for one run, and the warnings about those values."""
-    results: Metrics = {}
-    caveats = []
-    for text, expression in expressions.items():
-        if record.stored.scales.get(expression.series, 1) is None:  # the warning on units says why
-            results[text] = None
-            continue
-        results[text] = _value(expression, record, series)
-        values = series.get(expression.series, NO_VALUES)
-        if results[text] is None:
-            reason = (
-                "no step meets the condition"
-                if expression.condition
-                else "no step has a value for it"
-            )
-            if expression.clock is not None:
-                reason = f"{expression.clock} does not rise, or has another length,"
-            caveats.append(_caveat("undefined", text, f"is undefined: {reason}"))
-        elif np.count_nonzero(~np.isnan(values)) == 1 and not _is_list(record, expression.series):
-            problem = "comes from a single value, not from a series,"
-            caveats.append(_caveat("single-value", text, problem))
-    return results, caveats
-
-
-def _value(expression: Expression, run: RunRecord, series: Series) -> float | None:
+def _value(
+    expression: Expression, run: RunRecord, series: Series, meanings: Meanings
+) -> float | None:
     """Return the value of an expression for one run, on the axis of its series."""
     name = expression.series
     values = series.get(name, NO_VALUES)
     if expression.function == "sum" and is_in_empty(run.details, name) and np.isnan(values).all():
         return 0.0
-    axis = run.meanings.axes.get(name)
-    after_end = run.meanings.after_end_of(name)
+    axis = meanings.axes.get(name) if _is_list(run, name) else None
+    after_end = meanings.after_end_of(name)
     if run.horizon <= 1 and not (run.first_step or _is_list(run, name)):
         after_end = None
     if expression.clock is not None:
@@ -236,14 +198,14 @@ def _is_list(run: RunRecord, series: str) -> bool:
     return any(series in each.series and not each.counts_rows for each in list_groups(run.details))
 
 
-def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:
+def _of_tables(ledger: Ledger, runs: Runs, name: str) -> str | None:
     """Return the expression in a name, if it refers to no series and the runs have tables."""
-    if "(" not in name or not any(descriptions(record.details) for record in records):
+    if "(" not in name or not any(map(descriptions, runs.details)):
         return None
     threshold = parse_threshold(name)
     if threshold is not None:
         name = threshold.metric
-    stored = stored_series(ledger, records, with_columns=True)
+    stored = stored_series(ledger, runs, with_columns=True)
     expression = parse_expression(name, stored)
     return (
         name
@@ -252,14 +214,12 @@ def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str |
     )
 
 
-def expect_named(
-    ledger: Ledger, records: Sequence[RunRecord], names: Iterable[str], key: str = ""
-) -> None:
+def expect_named(ledger: Ledger, runs: Runs, names: Iterable[str], key: str = "") -> None:
     """Check that the runs with results have these metrics.
 
     Args:
         ledger: The ledger of the runs.
-        records: The runs.
+        runs: The runs.
         names: The names of metrics or expressions.
         key: The setting that names the metrics, for error messages.
 
@@ -267,45 +227,45 @@ def expect_named(
         UserError: a name is neither a metric nor an expression over a series.
     """
     names = directed(names)
-    expect_one_length(records, names, key)
-    if LENGTH in names and any(is_length_a_parameter(run) for run in records if run.metrics):
+    expect_one_length(runs, names, key)
+    if LENGTH in names and is_length_a_parameter(runs[runs.has_result]):
         raise ConfigurationError(
             f"{LENGTH} is a parameter, and no result. To use it like one, name an outcome, as in "
             f"outcomes.size={LENGTH}. The length of the model's series is {RUN_LENGTH}",
             key=key,
         )
-    known = metric_names(records) if names else []
+    known = runs.names if names else []
     for name in names:
-        check_labels(records, name, key)
-        table_expression = _of_tables(ledger, records, name)
+        check_labels(runs, name, key)
+        table_expression = _of_tables(ledger, runs, name)
         if table_expression:
             from quorumlab.sim_core.results.tables.table_metrics import (
                 TableMetrics,  # imports pandas
             )
 
-            TableMetrics(ledger.workspace, records).expect_steps(table_expression)
+            TableMetrics(ledger.workspace, runs).expect_steps(table_expression)
         if not known or name in known:
             continue
         threshold = parse_threshold(name)
         if threshold is not None:
-            expect_named(ledger, records, [threshold.metric], key)
+            expect_named(ledger, runs, [threshold.metric], key)
         if (formula := arithmetic_in(name)) is not None:
-            results = [name for name in formula.operands if not is_numeric_setting(records, name)]
-            expect_named(ledger, with_expressions(ledger, records, results), results, key)
-        if name in records[0].meanings.lists:
+            results = [name for name in formula.operands if not is_numeric_setting(runs, name)]
+            expect_named(ledger, with_expressions(ledger, runs, results), results, key)
+        if name in runs.meanings.lists:
             raise ConfigurationError(
                 f"{name} is a list in each run, and has no clock, so its name stands for no number",
                 key=key,
                 advice=f"Write last({name}), mean({name}) or max({name})",
             )
-        if name in records[0].meanings.columns:
+        if name in runs.meanings.columns:
             raise ConfigurationError(
                 f"{name} has a value for each row of a table whose rows are not steps in time",
                 key=key,
                 advice="Name the columns that identify a row with within=[COLUMN,...], and ask for "
                 f"another column. Or reduce the rows to one number, as in mean({name})",
             )
-        stored = stored_series(ledger, records, with_columns=True)
+        stored = stored_series(ledger, runs, with_columns=True)
         expression = parse_expression(name, stored)
         if expression is not None:
             expect_known(

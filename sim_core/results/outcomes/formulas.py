@@ -14,14 +14,19 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from functools import partial
+from typing import Any
+
+import numpy as np
 
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.results.records.interventions import change_step
-from quorumlab.sim_core.results.records.metric_columns import RunMetrics
-from quorumlab.sim_core.results.records.record import RunRecord, with_metrics
+from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.records.interventions import change_step, settings_with_draw
+from quorumlab.sim_core.results.records.record import (
+    PointFacts,
+)
+from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.runs.points.derived import ABSENT
-from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.points.draws import stored_setting
 from quorumlab.sim_core.runs.points.namesakes import (
     TWO_LENGTHS,
     ambiguous_length,
@@ -40,51 +45,53 @@ from quorumlab.sim_core.settings.metrics.expressions import LENGTH, parse_thresh
 STEPS = "simulation.steps"
 
 
-def with_formulas(runs: Sequence[RunRecord], formulas: Mapping[str, Formula]) -> list[RunRecord]:
+def with_formulas(runs: Runs, formulas: Mapping[str, Formula]) -> Runs:
     """Return the runs with a metric for each formula. The runs must already have all operands.
 
     Raises:
-        ConfigurationError: A name is ambiguous; see `setting_of`.
+        ConfigurationError: A name is ambiguous; see `setting_values`.
     """
-    reasons = Counter[tuple[str, str]]()
-    return with_metrics(
-        runs, lambda run: formula_values(formulas, run, reasons) if run.metrics else {}
+    return runs.with_metrics(
+        {name: formula_values(each, runs)[0] for name, each in formulas.items()}
     )
 
 
-def formula_values(
-    formulas: Mapping[str, Formula],
-    run: RunRecord,
-    reasons: Counter[tuple[str, str]],
-    tolerated: tuple[type[Exception], ...] = (Undefined,),
-) -> dict[str, float | None]:
-    """Return a run's outcomes, and count the `tolerated` errors that leave outcomes undefined."""
-    outcomes: dict[str, float | None] = {}
-    for name, formula in formulas.items():
-        value_of = partial(_operand, run, outcomes)
+def formula_values(formula: Formula, runs: Runs) -> tuple[Values, Counter[str]]:
+    """Return a formula's value in each run, and how often it is undefined for each reason.
+
+    Raises:
+        ConfigurationError: A name is ambiguous; see `setting_values`.
+    """
+    values = np.full(len(runs), np.nan)
+    rows = np.flatnonzero(runs.has_result).tolist()
+    if LENGTH in formula.operands and is_length_ambiguous(
+        runs
+    ):  # a stored formula may be unchecked
+        return values, Counter({TWO_LENGTHS: len(rows)})
+    operands = {name: _operand(runs, name) for name in formula.operands}
+    reasons = Counter[str]()
+    for row in rows:
         try:
-            outcomes[name] = float(formula.evaluate(value_of))
-        except tolerated as reason:
-            outcomes[name] = None
-            reasons[name, str(reason)] += 1
-    return outcomes
+            values[row] = formula.evaluate({name: each[row] for name, each in operands.items()}.get)
+        except Undefined as reason:
+            reasons[str(reason)] += 1
+    return values, reasons
 
 
-def is_length_a_parameter(run: RunRecord) -> bool:
-    """Return whether `length` can only mean a parameter, because the run has no steps."""
-    return run.horizon == 1 and _has_length_parameter(run)
+def is_length_a_parameter(runs: Runs) -> bool:
+    """Return whether `length` can only mean a parameter, because the runs have no steps."""
+    return _has_length_parameter(runs[runs.horizon == 1])
 
 
-def is_length_ambiguous(run: RunRecord) -> bool:
-    """Return whether `length` could mean a parameter as well as the run's number of steps."""
-    return run.horizon > 1 and _has_length_parameter(run)
+def is_length_ambiguous(runs: Runs) -> bool:
+    """Return whether `length` could mean a parameter as well as a run's number of steps."""
+    return _has_length_parameter(runs[runs.horizon > 1])
 
 
-def _has_length_parameter(run: RunRecord) -> bool:
-    """Return whether the run has a parameter `length`, and no result of that name goes before it."""
-    if run.meanings.reports_length or LENGTH in run.meanings.defined:
-        return False
-    return isinstance(plain_setting(run, LENGTH), int | float)
+def _has_length_parameter(runs: Runs) -> bool:
+    """Return whether the runs have a parameter `length`, and no result of that name goes before it."""
+    is_result = runs.meanings.reports_length or LENGTH in runs.meanings.defined
+    return not is_result and is_numeric_setting(runs, LENGTH)
 
 
 def uses_length(name: str) -> bool:
@@ -99,57 +106,65 @@ def uses_length(name: str) -> bool:
     return name == LENGTH or any(map(uses_length, parts))
 
 
-def expect_one_length(runs: Sequence[RunRecord], names: Iterable[str], key: str = "") -> None:
+def expect_one_length(runs: Runs, names: Iterable[str], key: str = "") -> None:
     """Check that no name that the user has written has a `length` with two meanings.
 
     Raises:
         ConfigurationError: One has. `key` is the setting with the names.
     """
-    if any(map(uses_length, names)) and any(
-        is_length_ambiguous(run) for run in runs if run.metrics
-    ):
+    if any(map(uses_length, names)) and is_length_ambiguous(runs[runs.has_result]):
         raise ambiguous_length(key)
 
 
-def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
-    if name == LENGTH and is_length_ambiguous(run):  # a stored formula may be unchecked
-        raise Undefined(TWO_LENGTHS)
-    is_parameter = name == LENGTH and is_length_a_parameter(run)
-    for values in () if is_parameter else (outcomes, run.metrics):
-        if name in values:
-            return values[name]
-    threshold = parse_threshold(name)
-    if threshold is not None and threshold.metric in outcomes:  # such as `missing(peak)`
-        return threshold.evaluate(outcomes[threshold.metric])
-    value = setting_of(run, name)
-    return value if isinstance(value, int | float) else None
+def _operand(runs: Runs, name: str) -> Sequence[Number | None]:
+    if runs.has(name) and not (name == LENGTH and is_length_a_parameter(runs)):
+        return optional(runs.values(name))
+    return [each if isinstance(each, int | float) else None for each in setting_values(runs, name)]
 
 
-def setting_of(run: RunRecord, name: str, key: str = "") -> object:
-    """Return the run's setting for a name, or `ABSENT`. `key` is the formula's key, for errors.
+def setting_values(runs: Runs, name: str, key: str = "") -> list[object]:
+    """Return each run's setting for a name, or `ABSENT`. `key` is the formula's key, for errors.
 
     Raises:
-        ConfigurationError: Both a parameter and the run's intervention have that name.
+        ConfigurationError: Both a parameter and a run's intervention have that name.
     """
-    other = overwritten_by(run.config, name)
-    if other is not None and change_step(run) is not None:
-        raise ambiguous_name(name, other, key)
-    return plain_setting(run, name)
+    for point, drawn in dict(zip(runs.point, runs.drawn, strict=True)).items():
+        other = overwritten_by(point.config, name)
+        if other is not None and change_step(settings_with_draw(point, drawn)) is not None:
+            raise ambiguous_name(name, other, key)
+    return plain_settings(runs, name)
 
 
-def plain_setting(run: RunRecord, name: str) -> object:
-    """Return the run's setting for a name, before any intervention, or `ABSENT`."""
+def numeric_settings(runs: Runs, name: str) -> Values:
+    """Return the `setting_values` as numbers, with NaN for any other value."""
+    values = setting_values(runs, name)
+    return np.array([each if isinstance(each, int | float) else np.nan for each in values], float)
+
+
+def plain_settings(runs: Runs, name: str) -> list[object]:
+    """Return each run's setting for a name, before any intervention, or `ABSENT`."""
     if name == STEPS:  # no run key covers it
-        return run.steps if run.horizon == OPEN else run.horizon
-    settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
+        return list(np.where(runs.horizon == OPEN, runs.steps, runs.horizon).tolist())
+    of_points = {point: _setting(point, None, name) for point in set(runs.point)}
+    return [
+        _setting(point, drawn, name) if drawn else of_points[point]
+        for point, drawn in zip(runs.point, runs.drawn, strict=True)
+    ]
+
+
+def _setting(point: PointFacts, drawn: Mapping[str, Any] | None, name: str) -> object:
+    settings = settings_with_draw(point, drawn)
     values = (stored_setting(settings, key) for key in (f"parameters.{name}", name))
-    return next((value for value in values if value is not ABSENT), run.variables.get(name, ABSENT))
+    return next(
+        (value for value in values if value is not ABSENT), point.variables.get(name, ABSENT)
+    )
 
 
-def is_numeric_setting(runs: Sequence[RunRecord], name: str) -> bool:
+def is_numeric_setting(runs: Runs, name: str) -> bool:
     """Return whether a name stands for a setting that is a number at some point."""
-    examples = {run.label: run for run in runs}.values()
-    return any(isinstance(plain_setting(run, name), int | float) for run in examples)
+    examples = dict(zip(runs.point, runs.drawn, strict=True)).items()
+    values = (_setting(point, drawn, name) for point, drawn in examples)
+    return name == STEPS or any(isinstance(value, int | float) for value in values)
 
 
 def arithmetic_in(name: str) -> Formula | None:

@@ -26,9 +26,10 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING
+
+import numpy as np
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
@@ -38,23 +39,16 @@ from quorumlab.sim_core.results.outcomes.formulas import (
     is_length_a_parameter,
     is_length_ambiguous,
     is_numeric_setting,
-    plain_setting,
-    setting_of,
+    plain_settings,
+    setting_values,
     uses_length,
 )
 from quorumlab.sim_core.results.records.categories import category_names
-from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
-from quorumlab.sim_core.results.records.record import (
-    RunRecord,
-    meanings_of,
-    metric_names,
-    plural_of,
-    with_metrics,
-)
 from quorumlab.sim_core.results.records.state_counts import unseen_counts, with_all_states
+from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.results.tables.containers import may_need_larger_runs
 from quorumlab.sim_core.runs.points.derived import ABSENT
-from quorumlab.sim_core.settings.metrics.arithmetic import Formula, Undefined, parse_formula
+from quorumlab.sim_core.settings.metrics.arithmetic import Formula, parse_formula
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
     parse_expression,
@@ -74,38 +68,39 @@ UNSEEN = "outcome-unseen"
 SHARE = re.compile(r"([\w. ]+)=[^=()\[\]]+")
 
 
-def with_named_outcomes(
-    ledger: Ledger, records: Sequence[RunRecord], definitions: Mapping[str, Definition]
-) -> list[RunRecord]:
+def with_named_outcomes(ledger: Ledger, runs: Runs, definitions: Mapping[str, Definition]) -> Runs:
     """Return the runs of one experiment, with an additional metric for each outcome."""
     if not definitions:
-        return list(records)
-    known = set(metric_names(records))
+        return runs
+    known = set(runs.names)
     formulas = {name: _formula(definition, known) for name, definition in definitions.items()}
     taken = [name for name in formulas if name in known and formulas[name].only_operand != name]
     formulas = {name: formula for name, formula in formulas.items() if name not in known}
     operands = dict.fromkeys(chain.from_iterable(formula.operands for formula in formulas.values()))
     needed = [name for name in operands if name not in formulas]
-    runs, unseen = _with_unseen(ledger, with_expressions(ledger, records, needed), needed)
-    columns = MetricColumns()
-    reasons = Counter[tuple[str, str]]()
-    for index, (record, run) in enumerate(zip(records, runs, strict=True)):
-        if record.metrics:
-            outcomes = formula_values(formulas, run, reasons, (Undefined, ConfigurationError))
-            # The operands were only needed here, and would otherwise become columns.
-            runs[index] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
-    n_runs = sum(bool(record.metrics) for record in records)
+    with_operands, unseen = _with_unseen(ledger, with_expressions(ledger, runs, needed), needed)
     warnings = [_name_taken(name) for name in taken]
     warnings += [
         Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (name,)) for name in unseen
     ]
-    for (name, reason), count in reasons.items():
-        message = f"{name} is missing in {count:,} of {n_runs:,} {plural_of(records)}: {reason}"
-        warnings.append(Doubt(UNDEFINED, message, (name,)))
-    if warnings:  # one run is enough to carry them
-        first = next(index for index, run in enumerate(runs) if run.metrics)
-        runs[first] = runs[first].with_warnings(warnings)
-    return runs
+    n_runs = runs.has_result.sum()
+    outcomes = {}
+    for name, formula in formulas.items():
+        of_outcomes = [
+            each for each in formula.operands if parse_threshold(each)
+        ]  # as `missing(peak)`
+        try:
+            with_operands = with_expressions(ledger, with_operands, of_outcomes)
+            outcomes[name], reasons = formula_values(formula, with_operands)
+        except ConfigurationError as error:
+            outcomes[name], reasons = np.full(len(runs), np.nan), Counter({str(error): n_runs})
+        with_operands = with_operands.with_metrics({name: outcomes[name]})
+        for reason, count in reasons.items():
+            message = f"{name} is missing in {count:,} of {n_runs:,} {runs.plural}: {reason}"
+            warnings.append(Doubt(UNDEFINED, message, (name,)))
+    # The operands were only needed here, and would otherwise become columns.
+    metrics = runs.metrics | outcomes
+    return with_operands.with_only_metrics(metrics).with_warnings(warnings if n_runs else ())
 
 
 def shared_outcomes(
@@ -146,52 +141,49 @@ def _names_in(definition: Definition) -> list[str]:
     return [_series_in(operand) for operand in parse_formula(definition.formula).operands]
 
 
-def outcomes_of_settings(runs: Sequence[RunRecord]) -> set[str]:
+def outcomes_of_settings(runs: Runs) -> set[str]:
     """Return the named outcomes that no result of the model enters, such as `arrivals / speed`."""
-    known = set(metric_names(runs))
+    known = set(runs.names)
     found: set[str] = set()
-    for name, definition in meanings_of(runs).defined.items():
+    for name, definition in runs.meanings.defined.items():
         formula = _formula(definition, known)
         others = [operand for operand in formula.operands if operand not in found]
-        if LENGTH in others and any(map(is_length_a_parameter, runs[:1])):
+        if LENGTH in others and is_length_a_parameter(runs):
             others.remove(LENGTH)
         if all(_is_setting(each, runs) for each in others):
             found.add(name)
     return found
 
 
-def results_with_two_lengths(runs: Sequence[RunRecord]) -> set[str]:
+def results_with_two_lengths(runs: Runs) -> set[str]:
     """Return the results that are computed from the plain `length`, if a parameter has that name.
 
     Up to 0.8.0, the name meant the number of steps, so files of that time have other values for them.
     """
-    if not any(is_length_a_parameter(run) or is_length_ambiguous(run) for run in runs):
+    if not (is_length_a_parameter(runs) or is_length_ambiguous(runs)):
         return set()
-    known = set(metric_names(runs))
+    known = set(runs.names)
     found = set(filter(uses_length, known - {LENGTH}))
-    for name, definition in meanings_of(runs).defined.items():
+    for name, definition in runs.meanings.defined.items():
         names = map(_series_in, _formula(definition, known).operands)
         if any(uses_length(each) or each in found for each in names):
             found.add(name)
     return found
 
 
-def _is_setting(name: str, runs: Sequence[RunRecord]) -> bool:
+def _is_setting(name: str, runs: Runs) -> bool:
     """Return whether a name is a numeric setting, which the model at most reports back."""
-    reporting = (run for run in runs if name in run.metrics)
-    return is_numeric_setting(runs, name) and all(
-        run.metrics[name] == plain_setting(run, name) for run in reporting
-    )
+    reporting = runs[runs.has_result & runs.has(name)]
+    is_echo = optional(reporting.values(name)) == plain_settings(reporting, name)
+    return is_numeric_setting(runs, name) and is_echo
 
 
-def _with_unseen(
-    ledger: Ledger, runs: list[RunRecord], operands: Sequence[str]
-) -> tuple[list[RunRecord], list[str]]:
+def _with_unseen(ledger: Ledger, runs: Runs, operands: Sequence[str]) -> tuple[Runs, list[str]]:
     """Set the states and categories that occur in no run to 0. Return the runs and those names.
 
     An experiment without deaths is the usual reference for one with deaths, and needs the same outcomes.
     """
-    known = [*metric_names(runs), *category_names(runs)]
+    known = [*runs.names, *category_names(runs)]
     lacking = [name for name in operands if name not in known]
     counts = unseen_counts(runs, dict.fromkeys(map(_series_in, lacking)))
     if counts:
@@ -201,9 +193,7 @@ def _with_unseen(
         for name in lacking
         if (match := SHARE.fullmatch(name)) and not similar_names(match[1], known, likeness=0.8)
     ]
-    if shares:
-        runs = with_metrics(runs, lambda run: dict.fromkeys(shares if run.metrics else (), 0.0))
-    return runs, [*counts, *shares]
+    return runs.with_metrics(dict.fromkeys(shares, np.zeros(len(runs)))), [*counts, *shares]
 
 
 def _series_in(operand: str) -> str:
@@ -224,40 +214,35 @@ def _name_taken(name: str) -> Doubt:
     return Doubt(TAKEN, message, (name,), "Give the outcome another name.")
 
 
-def expect_outcomes(
-    ledger: Ledger, records: Sequence[RunRecord], *, is_complete: bool = True
-) -> None:
+def expect_outcomes(ledger: Ledger, runs: Runs, *, is_complete: bool = True) -> None:
     """Check the named outcomes of runs that have been read with them.
 
     Args:
         ledger: The ledger of the runs.
-        records: The runs.
-        is_complete: Whether `records` holds all runs. If not, an unknown plain name that resembles
+        runs: The runs.
+        is_complete: Whether these are all runs. If not, an unknown plain name that resembles
             no other name is accepted, because later runs may still report that metric.
 
     Raises:
         UserError: An outcome has the name of a metric, or an operand is neither a metric, an expression
             nor a numeric setting.
     """
-    ended = [run for run in records if run.metrics]
+    ended = runs[runs.has_result]
     if not ended:
         return
-    for doubt in ended[0].caveats.of_analysis:
+    for doubt in runs.warnings:
         if doubt.code == TAKEN:
             raise ConfigurationError(str(doubt), key=f"{SECTION}.{doubt.subjects[0]}")
-    known = set(metric_names(ended))
-    unseen = [
-        warning.subjects[0] for warning in ended[0].caveats.of_analysis if warning.code == UNSEEN
-    ]
-    points = list({run.label: run for run in ended}.values())
-    for name, definition in ended[0].meanings.defined.items():
+    known = set(ended.names)
+    unseen = [warning.subjects[0] for warning in runs.warnings if warning.code == UNSEEN]
+    for name, definition in ended.meanings.defined.items():
         key = f"{SECTION}.{name}"
         operands = _formula(definition, known).operands
-        expect_one_length(points, operands, key)
+        expect_one_length(ended, operands, key)
         for operand in operands:
             if (operand in known and operand != name) or _series_in(operand) in unseen:
                 continue
-            settings = [setting_of(run, operand, key) for run in points]
+            settings = setting_values(ended, operand, key)
             if any(isinstance(setting, int | float) for setting in settings):
                 continue
             if any(setting is not ABSENT for setting in settings):
@@ -267,12 +252,12 @@ def expect_outcomes(
                 continue
             if operand != name:
                 _expect_operand(ledger, ended, operand, definition, key)
-            elif any(_is_undefined(doubt, name) for doubt in ended[0].caveats.of_analysis):
+            elif any(_is_undefined(doubt, name) for doubt in runs.warnings):
                 raise ConfigurationError(f"the model has no metric {shown(name)}", key=key)
 
 
 def _expect_operand(
-    ledger: Ledger, runs: Sequence[RunRecord], operand: str, definition: Definition, key: str
+    ledger: Ledger, runs: Runs, operand: str, definition: Definition, key: str
 ) -> None:
     try:
         expect_named(ledger, with_expressions(ledger, runs, [operand]), [operand], key)

@@ -28,7 +28,7 @@ import numpy as np
 
 from quorumlab.sim_core.results.records.courses import FEWEST_VALUES, Course, Pattern
 from quorumlab.sim_core.results.records.interventions import first_change
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH, MAX_STEP, last_of
 from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome, Statistic
@@ -57,12 +57,12 @@ class Proposal(NamedTuple):
 class Proposer:
     """Proposes outcomes from the courses of the finished runs."""
 
-    def __init__(self, runs: Sequence[RunRecord]) -> None:
+    def __init__(self, runs: Runs) -> None:
         self._runs = runs
-        self._meanings = meanings_of(runs)
+        self._meanings = runs.meanings
         self.courses: dict[str, list[Course]] = {}
-        for run in runs:
-            for metric, course in run.courses.items():
+        for courses in runs.courses:
+            for metric, course in courses.items():
                 self.courses.setdefault(metric, []).append(course)
         self._has_changes = any(
             course.pattern != Pattern.CONSTANT
@@ -74,7 +74,7 @@ class Proposer:
         """The steps that the courses cover, as a slice and in words."""
         if self.start:
             self._whole = f"[{self.start}:]", f"the steps from {self.start:,} on"
-        self.horizons = {run.horizon for run in runs}
+        self.horizons = set(runs.horizon.tolist())
         self.is_table = self.horizons == {0}
         """Whether the runs are from another program's table. Its steps may be years or seconds."""
         self._are_lists = self.horizons == {1}
@@ -137,7 +137,7 @@ class Proposer:
             return Proposal([extreme, level[0]], [time])
         if fluctuates and self._end_by_themselves(changing):
             return Proposal([last], level[:1])  # the state that has ended the run comes first
-        if not fluctuates and len({run.metrics.get(last.name) for run in self._runs}) == 1:
+        if not fluctuates and len({*optional(self._runs.values(last.name))}) == 1:
             # All runs end at the same value, as when everyone has adopted. Only their paths can
             # differ.
             whole = ("", "all its values") if metric in self._meanings.lists else self._whole
@@ -173,7 +173,8 @@ class Proposer:
             ends = [course.last_step for course in self.courses[metric]]
             first = min(course.first_step for course in self.courses[metric])
             return min(ends) - first < 0.95 * (max(ends) - first)  # times may be irregular
-        lengths = {(run.horizon, run.details.get(LENGTH, run.horizon)) for run in self._runs}
+        pairs = zip(self._runs.horizon.tolist(), self._runs.detail(LENGTH), strict=True)
+        lengths = {(horizon, horizon if length is None else length) for horizon, length in pairs}
         return not self._are_lists and len(lengths) > len(self.horizons)
 
     def _window(self, metric: str, courses: Sequence[Course]) -> tuple[str, str]:
@@ -207,8 +208,8 @@ class Proposer:
             is_late_half = 0 <= start <= first + MOST_OF_IT * (last - first)
             return (f"[{start}:]", f"the steps from {start} on") if is_late_half else self._whole
         (horizon,) = self.horizons
-        first_step = self._runs[0].first_step
-        length = max(run.details.get(LENGTH, horizon) for run in self._runs)
+        first_step = int(self._runs.first_step[0])
+        length = max(self._runs.detail(LENGTH, horizon))
         stop = length + first_step
         middle = (max(self.start, first_step) + stop) // 2
         window = f"[{middle}:]" if length == horizon else f"[{middle}:{stop}]"

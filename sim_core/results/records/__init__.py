@@ -1,6 +1,6 @@
-"""The record of one run, and the facts that follow from records alone, without the ledger.
+"""What the runs have recorded, and the facts that follow from it alone, without the ledger.
 
-- `record`: `RunRecord`. Its numbers are stored in `metric_columns`, in common `units`.
+- `record`: one row of `Runs`. `units` converts its numbers.
 - `courses`: how a series has behaved in a run.
 - `categories` and `state_counts`: results that are strings, and counts of agents by state.
 - `interventions`: when an intervention began, and whether it had an effect.

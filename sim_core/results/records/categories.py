@@ -22,11 +22,13 @@ missing rather than 0.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator
 from itertools import chain
 
+import numpy as np
+
 from quorumlab.sim_core.ledger.earlier.plain_warnings import says_not_kept
-from quorumlab.sim_core.results.records.record import RunRecord, with_metrics
+from quorumlab.sim_core.results.runs import Flags, Runs
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.settings.metrics.expressions import parse_threshold
 from quorumlab.sim_core.settings.metrics.names import stored_name
@@ -42,36 +44,43 @@ NEARLY_EVERY_RUN = 0.75
 """A category is an identifier if its number of values exceeds this fraction of the runs."""
 UNKNOWN = "unknown_categories"
 """Key in the details of a row that its run lacks: the categories whose shares are missing."""
-NO_CATEGORIES: Mapping[str, str] = {}
+CATEGORIES = "categories"
+"""Key in the details of a run: the value of each category, by the name that the model has given it."""
 
 
-def categories_of(run: RunRecord) -> Mapping[str, str]:
-    """Return the value of each category of a run, by the name that the model has given it."""
-    categories: Mapping[str, str] = run.details.get("categories", NO_CATEGORIES)
-    return categories
-
-
-def category_names(runs: Iterable[RunRecord]) -> list[str]:
+def category_names(runs: Runs) -> list[str]:
     """Return the names of all categories, in order of first appearance."""
-    return list(dict.fromkeys(chain.from_iterable(map(categories_of, runs))))
+    return list(dict.fromkeys(chain.from_iterable(runs.detail(CATEGORIES, ()))))
 
 
-def codes(runs: Iterable[RunRecord]) -> set[str]:
+def category_values(runs: Runs, name: str) -> list[str | None]:
+    """Return each run's value of a category, or None."""
+    return [categories.get(name) for categories in runs.detail(CATEGORIES, {})]
+
+
+def codes(runs: Runs) -> set[str]:
     """Return the metrics that only hold the numeric value of an enum member."""
     names = {
         name
-        for run in runs
-        for name in categories_of(run)
-        if run.metrics.get(stored_name(name)) is not None
+        for name in category_names(runs)
+        if runs.has(stored_name(name)) and (_has_category(runs, name) & _has_code(runs, name)).any()
     }
     return names | set(map(stored_name, names))
 
 
-def share_outcomes(runs: Sequence[RunRecord]) -> Iterator[Outcome]:
+def _has_category(runs: Runs, name: str) -> Flags:
+    return np.array([value is not None for value in category_values(runs, name)], dtype=bool)
+
+
+def _has_code(runs: Runs, name: str) -> Flags:
+    return ~np.isnan(runs.values(stored_name(name)))
+
+
+def share_outcomes(runs: Runs) -> Iterator[Outcome]:
     """Yield the share of each value, for the categories of finished runs that are results."""
     for name in category_names(runs)[:MAX_CATEGORIES]:
-        values = _values_of(runs, name)
-        is_in_all = all(name in categories_of(run) for run in runs)
+        values = _distinct(runs, name)
+        is_in_all = _has_category(runs, name).all()
         is_constant = is_in_all and len(values) == 1
         is_unique = len(values) > MAX_VALUES or _identifies_runs(runs, name, len(values))
         if is_constant or is_unique or _repeats_setting(runs, name):
@@ -83,100 +92,78 @@ def share_outcomes(runs: Sequence[RunRecord]) -> Iterator[Outcome]:
             yield Outcome(share, share, Statistic.SHARE, words, "share of runs")
 
 
-def shares_of_category(runs: Iterable[RunRecord], name: str) -> list[str]:
+def shares_of_category(runs: Runs, name: str) -> list[str]:
     """Return the share of each value of a category, such as `state=consensus`."""
-    values = (categories_of(run).get(name) for run in runs)
-    return [f"{name}={value}" for value in dict.fromkeys(values) if value is not None]
+    return [f"{name}={value}" for value in _distinct(runs, name)]
 
 
-def _values_of(runs: Iterable[RunRecord], name: str) -> list[str]:
-    """Return up to `MAX_VALUES + 1` values of a category, in order of first appearance."""
-    values: dict[str, None] = {}
-    for categories in map(categories_of, runs):
-        if name in categories:
-            values[categories[name]] = None
-        if len(values) > MAX_VALUES:
-            break
-    return list(values)
+def _distinct(runs: Runs, name: str) -> list[str]:
+    """Return the values of a category, in order of first appearance."""
+    return [value for value in dict.fromkeys(category_values(runs, name)) if value is not None]
 
 
-def _identifies_runs(runs: Sequence[RunRecord], name: str, n_values: int) -> bool:
+def _identifies_runs(runs: Runs, name: str, n_values: int) -> bool:
     """Return whether a category's values rarely recur with another seed.
 
     If all runs have the same seed, return whether the values rarely recur in another run.
     """
-    if all(run.pairing == runs[0].pairing for run in runs):
-        return n_values > NEARLY_EVERY_RUN * len(runs)
-    cases = set()
-    for run in runs:
-        cases.add((categories_of(run).get(name), run.pairing))
-        if n_values <= NEARLY_EVERY_RUN * len(cases):
-            return False
-    return True
+    cases = set(zip(category_values(runs, name), runs.pairing, strict=True))
+    return n_values > NEARLY_EVERY_RUN * (len(cases) if len(set(runs.pairing)) > 1 else len(runs))
 
 
-def _repeats_setting(runs: Iterable[RunRecord], name: str) -> bool:
+def _repeats_setting(runs: Runs, name: str) -> bool:
     """Return whether one setting equals a category in every run.
 
     Case is ignored, because the name of an enum member may be in capitals.
     """
     keys: set[str] | None = None
-    for run in runs:
-        settings = flatten({"parameters": run.config.get("parameters") or {}})
-        settings |= {**run.point, **(run.drawn or {})}
-        value = categories_of(run).get(name, "None").casefold()
-        equal = {key for key, setting in settings.items() if str(setting).casefold() == value}
+    for point, drawn, value in zip(
+        runs.point, runs.drawn, category_values(runs, name), strict=True
+    ):
+        settings = flatten({"parameters": point.config.get("parameters") or {}})
+        settings |= {**point.values, **(drawn or {})}
+        equal = {
+            key for key, each in settings.items() if str(each).casefold() == str(value).casefold()
+        }
         keys = equal if keys is None else keys & equal
         if not keys:
             return False
     return True
 
 
-def with_shares(runs: Sequence[RunRecord], names: Collection[str]) -> list[RunRecord]:
+def with_shares(runs: Runs, names: Collection[str]) -> Runs:
     """Return the runs with a metric for each share among `names`.
 
     A value that no run has causes a warning rather than an error, because later runs of a search
     may have that value.
     """
-    candidates = [share for share in names if "=" in share]
-    shares: dict[str, tuple[str, str]] = {}
+    shares = {}
     warnings = []
-    for name in category_names(runs) if candidates else ():
-        for share in (candidate for candidate in candidates if candidate.startswith(f"{name}=")):
-            value = share.removeprefix(f"{name}=")
-            if any(categories_of(run).get(name) == value for run in runs):
-                shares[share] = name, value
-            elif parse_threshold(share) is None:  # `role==2` compares the code
-                shares[share] = name, value
+    for name in category_names(runs):
+        for share in (candidate for candidate in names if candidate.startswith(f"{name}=")):
+            is_equal = [
+                f"{name}={value}" == share and value is not None
+                for value in category_values(runs, name)
+            ]
+            if not any(is_equal):
+                if parse_threshold(share) is not None:  # `role==2` compares the code
+                    continue
                 message = (
-                    f"No run has ended with {share}. {name} is {listed(_values_of(runs, name))}"
+                    f"No run has ended with {share}. {name} is {listed(_distinct(runs, name))}"
                 )
                 warnings.append(Doubt("no-such-category", message))
-    if not shares:
-        return list(runs)
-    coded = codes(runs)
-
-    def shares_of(run: RunRecord) -> dict[str, float | None]:
-        if not run.metrics:
-            return {}
-        return {share: _share(run, name, value, coded) for share, (name, value) in shares.items()}
-
-    updated = with_metrics(runs, shares_of)
-    first = next((index for index, run in enumerate(updated) if run.metrics), 0)
-    updated[first] = updated[first].with_warnings(warnings)
-    return updated
+            shares[share] = np.where(_is_unknown(runs, name), np.nan, is_equal)
+    return runs.with_metrics(shares).with_warnings(warnings)
 
 
-def _share(run: RunRecord, name: str, value: str, coded: Collection[str]) -> float | None:
-    """Return 1 if a run ended with the value, 0 if not, or None if its category is unknown."""
-    categories = categories_of(run)
-    if name in categories:
-        return float(categories[name] == value)
-    if name in run.details.get(UNKNOWN, ()):
-        return None
-    if name in coded and run.metrics.get(stored_name(name)) is not None:
-        return None
-    return None if any(_says_not_kept(warning, name) for warning in run.caveats.of_model) else 0.0
+def _is_unknown(runs: Runs, name: str) -> Flags:
+    """Return which runs lack a category only because it was not stored."""
+    is_unstored = [
+        name in unknown or any(_says_not_kept(warning, name) for warning in warnings)
+        for unknown, warnings in zip(runs.detail(UNKNOWN, ()), runs.model_warnings, strict=True)
+    ]
+    has_only_code = _has_code(runs, name) & (name in codes(runs))
+    return ~_has_category(runs, name) & (has_only_code | is_unstored)
 
 
 def _says_not_kept(warning: Doubt, name: str) -> bool:

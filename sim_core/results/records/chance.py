@@ -11,51 +11,49 @@ with different settings share runs.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from itertools import compress
 
-from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.run_row import State
+import numpy as np
+
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 
 
-def replicates_differ(records: Sequence[RunRecord]) -> bool:
+def replicates_differ(runs: Runs) -> bool:
     """Return whether two runs of one point differ in a metric, or in the course of its series."""
-    first_runs: dict[str, RunRecord] = {}
-    for record in records:
-        if record.state != State.FINISHED:
-            continue
-        other = first_runs.setdefault(record.label, record)
-        if record.details.get("replicates_differ"):  # in metrics that were not read
+    finished = runs.finished
+    if any(finished.detail("replicates_differ")):  # in metrics that were not read
+        return True
+    first_rows: dict[str, int] = {}
+    firsts = finished[
+        [first_rows.setdefault(label, row) for row, label in enumerate(finished.label)]
+    ]
+    for name in finished.names:
+        is_equal = np.array_equal(finished.values(name), firsts.values(name), equal_nan=True)
+        if not (is_equal or name in RESOURCES):
             return True
-        if any(
-            value != other.metrics.get(metric)
-            for metric, value in record.metrics.items()
-            if metric not in RESOURCES
-        ):
-            return True
-        # Two runs can end alike and still differ in the peak or the mean of a series.
-        common_series = record.courses.keys() & other.courses.keys()
-        if any(record.courses[name][:2] != other.courses[name][:2] for name in common_series):
-            return True
-    return False
-
-
-def uses_no_randomness(records: Sequence[RunRecord]) -> bool:
-    """Return whether the model is known to use no randomness, and its replicates agree."""
-    if records and (all(record.is_deterministic for record in records) or _draw_nothing(records)):
-        return not replicates_differ(records)
-    n_finished = sum(record.state == State.FINISHED for record in records)
-    return (
-        any(record.details.get("uses_no_randomness") for record in records)
-        and n_finished > len({record.label for record in records})
-        and not replicates_differ(records)
+    # Two runs can end alike and still differ in the peak or the mean of a series.
+    return any(
+        own[name][:2] != first[name][:2]
+        for own, first in zip(finished.courses, firsts.courses, strict=True)
+        for name in own.keys() & first.keys()
     )
 
 
-def _draw_nothing(records: Sequence[RunRecord]) -> bool:
+def uses_no_randomness(runs: Runs) -> bool:
+    """Return whether the model is known to use no randomness, and its replicates agree."""
+    is_declared = all(point.is_deterministic for point in runs.points.values())
+    if runs and (is_declared or _draw_nothing(runs)):
+        return not replicates_differ(runs)
+    has_replicates = len(runs.finished) > len(runs.points)
+    return any(runs.detail("uses_no_randomness")) and has_replicates and not replicates_differ(runs)
+
+
+def _draw_nothing(runs: Runs) -> bool:
     """Return whether each point has a run that has drawn no random number, and no uncertain input."""
-    cleared = {record.label for record in records if record.details.get("draws_nothing")}
-    return bool(cleared) and all(
-        record.label in cleared and not record.drawn and record.details.get("reproducible", True)
-        for record in records
+    cleared = set(compress(runs.label, runs.detail("draws_nothing")))
+    return (
+        cleared == runs.points.keys()
+        and not any(runs.drawn)
+        and all(runs.detail("reproducible", default=True))
     )

@@ -13,19 +13,22 @@ with that of the other.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import product
+from itertools import product, repeat
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.hashing import canonical_json
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import (
+    PointFacts,
+    RunRecord,
+)
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.derived import ABSENT
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.points.namesakes import are_namesakes
 from quorumlab.sim_core.runs.points.point_values import flatten
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES
 from quorumlab.sim_core.text.doubts import Doubt
@@ -43,36 +46,46 @@ IDLE_FUNCTION = Doubt(
 )
 
 
-def change_step(run: RunRecord) -> int | None:
-    """Return the step of a run's intervention, or None unless it is a user's model with one."""
-    if INTERVENTION not in run.config:
+def change_step(config: Mapping[str, Any]) -> int | None:
+    """Return the step of the intervention in a run's `settings_with_draw`, or None if it has none."""
+    if INTERVENTION not in config:
         return None
-    model = Project.of(stored_model(run.config["model"]))
-    return model.warm_up_of(_identity(run)).end
+    return Project.of(stored_model(config["model"])).warm_up_of(config).end
+
+
+def settings_with_draw(point: PointFacts, drawn: Mapping[str, Any] | None) -> Mapping[str, Any]:
+    """Return the settings of a run as the ledger has them."""
+    return {**point.config, DRAWN: drawn} if drawn else point.config
 
 
 def _identity(run: RunRecord) -> Mapping[str, Any]:
-    return {**run.config, DRAWN: run.drawn} if run.drawn else run.config
+    return settings_with_draw(run.point, run.drawn)
 
 
-def change_steps(runs: Sequence[RunRecord]) -> list[int]:
+def _has_interventions(runs: Runs) -> bool:
+    return any(INTERVENTION in point.config for point in runs.points.values())
+
+
+def change_steps(runs: Runs) -> list[int]:
     """Return the steps at which interventions begin within the runs, in ascending order."""
-    configs = {(run.label, run.draw): run for run in runs if INTERVENTION in run.config}
-    steps = ((change_step(run), run.horizon) for run in configs.values())
+    distinct = (
+        {(run.label, run.draw): run for run in runs.each()} if _has_interventions(runs) else {}
+    )
+    steps = ((change_step(_identity(run)), run.horizon) for run in distinct.values())
     return sorted({step for step, horizon in steps if step is not None and step < horizon})
 
 
-def first_change(runs: Sequence[RunRecord]) -> int:
+def first_change(runs: Runs) -> int:
     """Return the first step that an answer covers. Without interventions, that is 0."""
-    return next((step + max(run.first_step for run in runs) for step in change_steps(runs)), 0)
+    return next((step + int(runs.first_step.max()) for step in change_steps(runs)), 0)
 
 
-def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
+def intervention_doubts(runs: Runs) -> Iterator[Doubt]:
     """Yield warnings about interventions that runs did not reach, or that had no effect."""
-    if not any(INTERVENTION in run.config for run in runs):
+    if not _has_interventions(runs):
         return
-    finished = [run for run in runs if run.state == State.FINISHED]
-    planned = [(run, step) for run in finished if (step := change_step(run)) is not None]
+    finished = list(runs.finished.each())
+    planned = [(run, step) for run in finished if (step := change_step(_identity(run))) is not None]
     missed = [(run, step) for run, step in planned if run.details.get(LENGTH, 0) <= step]
     if missed:
         advice = "Their results are still included."
@@ -83,7 +96,10 @@ def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
     yield from _overwritten_parameters([run for run, _ in planned])
     if any(run.details.get("reproducible") is False for run in finished):
         return  # the results of such a model always differ
-    if planned and (idle := _without_effect([_Treated.of(run) for run in finished])):
+    ignored = {*RESOURCES, COST} if runs.meanings.has_cost else {*RESOURCES}
+    results = [name for name in runs.names if name not in ignored]
+    treated = map(_Treated.of, finished, runs.finished.pairing, repeat(results))
+    if planned and (idle := _without_effect(list(treated))):
         functions = tuple(name for name in idle if ":" in name)
         attributes = tuple(name for name in idle if ":" not in name)
         for doubt, names in ((COPIED, attributes), (IDLE_FUNCTION, functions)):
@@ -100,7 +116,10 @@ def _overwritten_parameters(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
     keys = dict.fromkeys(
         key
         for run in points
-        for key in (*flatten(run.config.get("parameters", {}), "parameters"), *(run.drawn or ()))
+        for key in (
+            *flatten(run.point.config.get("parameters", {}), "parameters"),
+            *(run.drawn or ()),
+        )
         if key.startswith("parameters.")
     )
     for path, key in product(changed, keys):
@@ -126,24 +145,28 @@ class _Treated(NamedTuple):
     """A run, with the changes that its intervention actually made."""
 
     run: RunRecord
+    results: Sequence[str]
+    """The names of its metrics that do not depend on the machine."""
     start: str
     """A key that is equal for runs that differ only in their intervention."""
     changes: dict[str, str]
     """The step and value, by attribute or function. Assigning the current value is not a change."""
 
     @classmethod
-    def of(cls, run: RunRecord) -> _Treated:
+    def of(cls, run: RunRecord, pairing: tuple[int, int], results: Sequence[str]) -> _Treated:
         identity = _identity(run)
-        step = change_step(run)
-        model = Project.of(stored_model(run.config["model"]))
-        start = canonical_json([model.warm_up_of(identity).settings, run.pairing, run.horizon])
+        step = change_step(identity)
+        model = Project.of(stored_model(run.point.config["model"]))
+        start = canonical_json([model.warm_up_of(identity).settings, pairing, run.horizon])
         changes = {}
         for name in run.details.get("changed", ()):
             if name == APPLY:
-                changes[run.config[INTERVENTION][APPLY]] = repr(run.config[INTERVENTION])
+                changes[run.point.config[INTERVENTION][APPLY]] = repr(
+                    run.point.config[INTERVENTION]
+                )
             else:
                 changes[name] = repr([step, stored_setting(identity, f"{INTERVENTION}.{name}")])
-        return cls(run, start, changes)
+        return cls(run, results, start, changes)
 
 
 def _without_effect(runs: Sequence[_Treated]) -> list[str]:
@@ -174,10 +197,9 @@ def _has_effect(runs: Sequence[_Treated], names: Sequence[str]) -> bool | None:
 def _differ(one: _Treated, other: _Treated) -> bool:
     """Return whether two runs differ in a result, ignoring metrics that repeat an attribute."""
     echoes = {name.rpartition(".")[2].lower() for name in (*one.changes, *other.changes)}
-    ignored = {*RESOURCES, COST} if one.run.meanings.has_cost else {*RESOURCES}
     run = one.run
     other_run = other.run
-    for name in {*run.metrics, *other_run.metrics} - ignored:
+    for name in one.results:
         if name.rpartition(".")[2].lower() in echoes and _is_echo(name, one, other):
             continue
         if run.metrics.get(name) != other_run.metrics.get(name):

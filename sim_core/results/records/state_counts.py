@@ -23,14 +23,12 @@ show when it was read. The run records those steps separately (`model_process/re
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Flags, Runs
 from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES, under_own_names
 from quorumlab.sim_core.text.messages import similar_names
 
@@ -46,33 +44,33 @@ A counter that `is_refuted` in any run does not hold counts, and gets no zeros.
 """
 
 
-def _all_states(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
+def _all_states(runs: Runs) -> dict[str, list[str]]:
     seen_states: dict[str, dict[str, None]] = {}
-    for run in runs:
-        for variable, states in run.details.get(STATES, {}).items():
+    for run_states in filter(None, runs.detail(STATES)):
+        for variable, states in run_states.items():
             seen_states.setdefault(variable, {}).update(dict.fromkeys(states))
     return {variable: list(states) for variable, states in seen_states.items()}
 
 
-def _all_counters(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
+def _all_counters(runs: Runs) -> dict[str, list[str]]:
     seen_names: dict[str, dict[str, None]] = {}
     refuted = set()
-    for run in runs:
-        for counter, noted in run.details.get(COUNTERS, {}).items():
+    for counters in filter(None, runs.detail(COUNTERS)):
+        for counter, noted in counters.items():
             if noted.get("is_refuted"):
                 refuted.add(counter)
             seen_names.setdefault(counter, {}).update(dict.fromkeys(noted["names"]))
     return {counter: list(names) for counter, names in seen_names.items() if counter not in refuted}
 
 
-def count_names(runs: Sequence[RunRecord]) -> set[str]:
+def count_names(runs: Runs) -> set[str]:
     """Return the metrics and series that count agents in a state, or come from a counter."""
     all_states = _all_states(runs)
     names = {f"{variable}.{state}" for variable, states in all_states.items() for state in states}
     return names.union(*_all_counters(runs).values())
 
 
-def summaries_of_codes(runs: Sequence[RunRecord]) -> set[str]:
+def summaries_of_codes(runs: Runs) -> set[str]:
     """Return the names of each counted variable's mean, minimum and maximum.
 
     A variable that holds an `IntEnum` has these summaries as well as its counts.
@@ -83,7 +81,7 @@ def summaries_of_codes(runs: Sequence[RunRecord]) -> set[str]:
     return names - count_names(runs)
 
 
-def unseen_counts(runs: Sequence[RunRecord], names: Iterable[str]) -> list[str]:
+def unseen_counts(runs: Runs, names: Iterable[str]) -> list[str]:
     """Return the names that count a state which no agent has had.
 
     A name that closely resembles a known state is treated as a typo, and is not returned.
@@ -101,7 +99,7 @@ def unseen_counts(runs: Sequence[RunRecord], names: Iterable[str]) -> list[str]:
     ]
 
 
-def with_all_states(runs: Sequence[RunRecord], unseen: Iterable[str] = ()) -> list[RunRecord]:
+def with_all_states(runs: Runs, unseen: Iterable[str] = ()) -> Runs:
     """Return the runs, with zeros for the states that only other runs have, and for `unseen`.
 
     A run gets zeros only for the variables and counters that it has counted.
@@ -114,59 +112,39 @@ def with_all_states(runs: Sequence[RunRecord], unseen: Iterable[str] = ()) -> li
             counters[variable].append(name)
         else:
             states[variable].append(state)
-    return _with_counters(_with_states(runs, states), counters)
+    if not (states or any(runs.detail(COUNTERS))):
+        return runs
+
+    taken = (*RESOURCES, COST) if runs.meanings.has_cost else RESOURCES
+    zeros: dict[str, Flags] = {}
+    for counter, names in counters.items():
+        has_counted = [each.get(counter, {}).get("at_end") for each in runs.detail(COUNTERS, {})]
+        zeros |= under_own_names(dict.fromkeys(names, np.array(has_counted, dtype=bool)), taken)
+    for variable, own in states.items():
+        has_counted = [variable in each for each in runs.detail(STATES, ())]
+        zeros |= dict.fromkeys((f"{variable}.{state}" for state in own), np.array(has_counted))
+    counts = {
+        name: np.where(is_counted & np.isnan(runs.values(name)), 0.0, runs.values(name))
+        for name, is_counted in zeros.items()
+        if is_counted.any()
+    }
+    details = (_with_all_names(each, states, counters) for each in runs.details)
+    return runs.with_metrics(counts).with_columns(details=details)
 
 
-def _with_counters(runs: list[RunRecord], all_counters: Mapping[str, list[str]]) -> list[RunRecord]:
-    columns = MetricColumns()
-    for index, run in enumerate(runs):
-        noted = run.details.get(COUNTERS)
-        if not noted:
-            continue
-        run_counters = {
-            counter: entry for counter, entry in noted.items() if counter in all_counters
-        }
-        at_end = (
-            name
-            for counter in run_counters
-            if run_counters[counter]["at_end"]
-            for name in all_counters[counter]
-        )
-        taken = (*RESOURCES, COST) if run.meanings.has_cost else RESOURCES
-        zeros = under_own_names(dict.fromkeys(at_end, 0.0), taken)
-        metrics = as_dict(run.metrics)
-        metrics |= {name: zero for name, zero in zeros.items() if name not in metrics}
-        counters = {
-            counter: run_counters[counter] | {"names": all_counters[counter]}
-            for counter in run_counters
-        }
-        details = run.details | {COUNTERS: counters}
-        runs[index] = replace(run, metrics=columns.add(metrics), details=details)
-    return runs
-
-
-def _with_states(runs: Sequence[RunRecord], all_states: dict[str, list[str]]) -> list[RunRecord]:
-    updated = list(runs)
-    columns = MetricColumns()
-    for index, run in enumerate(updated if all_states else ()):
-        run_states = run.details.get(STATES, {})
-        lacking = [
-            f"{name}.{state}"
-            for name in run_states
-            for state in all_states[name]
-            if state not in run_states[name]
-        ]
-        if lacking:
-            states = (
-                all_states
-                if run_states.keys() == all_states.keys()
-                else {name: all_states[name] for name in run_states}
-            )
-            metrics = as_dict(run.metrics)
-            metrics |= {name: 0.0 for name in lacking if name not in metrics}
-            details = run.details | {STATES: states}
-            updated[index] = replace(run, metrics=columns.add(metrics), details=details)
-    return updated
+def _with_all_names(
+    details: Mapping[str, Any], states: Mapping[str, list[str]], counters: Mapping[str, list[str]]
+) -> Mapping[str, Any]:
+    """Return the details of a run with all states and keys of what it has counted."""
+    noted = {
+        STATES: {variable: states[variable] for variable in details.get(STATES, ())},
+        COUNTERS: {
+            counter: entry | {"names": counters[counter]}
+            for counter, entry in details.get(COUNTERS, {}).items()
+            if counter in counters
+        },
+    }
+    return {**details, **{key: value for key, value in noted.items() if key in details}}
 
 
 def with_zero_counts(series: Series, details: Mapping[str, Any]) -> Series:

@@ -28,7 +28,7 @@ A run that has used up `simulation.steps` has not ended by itself, and is never 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import reduce
 from itertools import groupby
@@ -38,10 +38,9 @@ import numpy as np
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.runs import Flags, Runs, positions
 from quorumlab.sim_core.results.series.batches import Batch, Choice, batch_of, read_batches
 from quorumlab.sim_core.results.series.clock_times import ClockTimes
-from quorumlab.sim_core.results.series.running_sums import Flags
 from quorumlab.sim_core.results.series.steps import VALUES_AT_ONCE, StepsOf
 from quorumlab.sim_core.settings.metrics.of_figures import RUNNING_MEAN
 
@@ -80,7 +79,7 @@ class AlignedRuns:
     def __init__(
         self,
         steps_of: StepsOf,
-        runs: Sequence[RunRecord],
+        runs: Runs,
         names: Collection[str] | Choice,
         clock: str | None = None,
     ) -> None:
@@ -91,9 +90,7 @@ class AlignedRuns:
         self.names = dict.fromkeys(given)
         """The names of the series, as the keys."""
         self.records = runs
-        self._points: dict[str, list[RunRecord]] = {}
-        for run in runs:
-            self._points.setdefault(run.label, []).append(run)
+        self._points = positions(runs.label)
         self.clock = clock
         self.does_clock_fall = False
         """Whether the clock decreases within some run, which makes it invalid as a clock."""
@@ -102,8 +99,8 @@ class AlignedRuns:
         self.extended: dict[str, str] = {}
         """The series that have been extended so far, each with `last` or `zero`."""
         self.times = ClockTimes(len(self._points))
-        self.first_step = max((run.first_step for run in runs), default=0)
-        self._meanings = meanings_of(runs)
+        self.first_step = int(runs.first_step.max(initial=0))
+        self._meanings = runs.meanings
         self._collected: dict[str, dict[str, Flags]] = {}
         """By series and label, the steps at which some run has a value other than its last."""
         self._lasts: dict[str, dict[str, int]] = {}
@@ -124,16 +121,16 @@ class AlignedRuns:
             self._kept = kept
 
     def _read(self, labels: Collection[str]) -> Iterator[Batch]:
-        runs = [run for label, own in self._points.items() if label in labels for run in own]
-        batches = read_batches(self._steps_of, runs, self._choose)
+        rows = [row for label, own in self._points.items() if label in labels for row in own]
+        batches = read_batches(self._steps_of, self.records[rows], self._choose)
         for label, point_batches in groupby(batches, lambda batch: batch.label):
-            unread = {run.run_id: run for run in self._points[label]}
+            unread = {self.records.run_id[row]: row for row in self._points[label]}
             for batch in point_batches:
                 yield batch
-                for run in batch.records:
-                    unread.pop(run.run_id, None)
+                for run_id in batch.records.run_id:
+                    unread.pop(run_id, None)
             if unread:  # these runs have ended before they recorded anything
-                yield batch_of([*unread.values()], {})
+                yield batch_of(self.records[[*unread.values()]], {})
 
     def _survey(self, batch: Batch) -> None:
         n_rows = {name: _n_rows(values) for name, values in batch.series.items()}
@@ -174,7 +171,7 @@ class AlignedRuns:
             return _Ends(places, finals, np.where(batch.ends < batch.limits, math.inf, places))
         # If a model collects rarely, its state may have changed since the last collection, or the
         # run may have stopped before the first one.
-        results = np.array([run.metrics.get(name) for run in batch.records], dtype=float)
+        results = batch.records.values(name)
         finals = np.where((last_rows < batch.ends) & ~np.isnan(results), results, finals)
         return _Ends(np.maximum(last_rows, batch.ends), finals, batch.limits)
 

@@ -10,10 +10,9 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
-from quorumlab.sim_core.results.series.steps import StepsOf, without_settings
+from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.results.series.steps import StepsOf, last_held, without_settings
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
-from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import COLUMNS
 
 if TYPE_CHECKING:
@@ -26,7 +25,7 @@ Choice = Callable[[Sequence[str]], Iterable[str]]
 class Batch(NamedTuple):
     """A few runs of one point, as they are stored."""
 
-    records: Sequence[RunRecord]
+    records: Runs
     series: Mapping[str, Values]
     """`[n_runs, n_steps]` for each series that these runs have."""
     ends: Values
@@ -37,7 +36,7 @@ class Batch(NamedTuple):
     @property
     def label(self) -> str:
         """The label of the point."""
-        return self.records[0].label
+        return str(self.records.label[0])
 
     def of(self, name: str) -> Values:
         """Return a series, or one column of NaN if these runs lack it."""
@@ -50,36 +49,27 @@ class Batch(NamedTuple):
 
 
 def batch_of(
-    runs: Sequence[RunRecord], series: Mapping[str, Values], last_rows: Sequence[int] | None = None
+    runs: Runs, series: Mapping[str, Values], last_rows: Sequence[int] | None = None
 ) -> Batch:
     """Return a batch. A run that does not report its length ends at its entry in `last_rows`."""
-    ends = np.full(len(runs), -1.0)
-    limits = np.full(len(runs), math.inf)
-    for row, run in enumerate(runs):
-        if run.horizon > 1:
-            limits[row] = run.last_held - 1 + run.first_step
-            if LENGTH in run.details:
-                ends[row] = run.details[LENGTH] - 1 + run.first_step
-            elif last_rows is not None:
-                ends[row] = last_rows[row]
-    return Batch(runs, series, ends, limits)
+    reported = np.array(runs.detail(LENGTH), dtype=np.float64) - 1 + runs.first_step
+    ends = np.where(np.isnan(reported), -1 if last_rows is None else last_rows, reported)
+    limits = last_held(runs) - 1 + runs.first_step
+    has_steps = runs.horizon > 1
+    return Batch(runs, series, np.where(has_steps, ends, -1), np.where(has_steps, limits, math.inf))
 
 
-def read_batches(steps_of: StepsOf, runs: Sequence[RunRecord], choose: Choice) -> Iterator[Batch]:
+def read_batches(steps_of: StepsOf, runs: Runs, choose: Choice) -> Iterator[Batch]:
     """Yield the chosen series of runs, in the order of `steps_of`. Counts become cumulative."""
-    known = {(run.label, run.run_id): run for run in runs}
-    meanings = meanings_of(runs)
+    known = {key: row for row, key in enumerate(zip(runs.label, runs.run_id, strict=True))}
     for steps in steps_of(runs):
-        yield from _split(steps, known, choose, meanings)
+        yield from _split(steps, runs, known, choose)
 
 
 def _split(
-    steps: pd.DataFrame,
-    known: Mapping[tuple[str, str], RunRecord],
-    choose: Choice,
-    meanings: Meanings,
+    steps: pd.DataFrame, runs: Runs, known: Mapping[tuple[str, str], int], choose: Choice
 ) -> Iterator[Batch]:
-    """Yield the known runs of a table by point."""
+    """Yield the runs of a table by point. `known` has their positions in `runs`, by label and id."""
     names = [name for name in without_settings(steps.columns) if name not in COLUMNS]
     columns = {name: steps[name].to_numpy(np.float64, na_value=np.nan) for name in choose(names)}
     if steps.empty or not columns:
@@ -96,21 +86,23 @@ def _split(
     if not has_any.all():
         has_any = steps[names].notna().any(axis=1).to_numpy()
     last_rows = np.maximum.reduceat(np.where(has_any, step, -1), starts).tolist()
-    keys = zip(*(owner.take(starts).tolist() for owner in owners), strict=True)
-    matches = enumerate(map(known.get, keys))
+    keys = list(zip(*(owner.take(starts).tolist() for owner in owners), strict=True))
     bounds = [*starts.tolist(), len(steps)]
-    for _, point_matches in groupby(matches, key=lambda pair: pair[1] and pair[1].label):
-        records = {number: run for number, run in point_matches if run is not None}
-        if not records:
+    for label, group in groupby(
+        range(len(keys)), lambda n: keys[n][0] if keys[n] in known else None
+    ):
+        if label is None:
             continue
-        rows = slice(bounds[min(records)], bounds[max(records) + 1])
-        places = run_numbers[rows] - min(records), step[rows]
+        numbers = list(group)
+        rows = slice(bounds[numbers[0]], bounds[numbers[-1] + 1])
+        places = run_numbers[rows] - numbers[0], step[rows]
         series = {}
         for name, column in columns.items():
-            values = np.full((len(records), step[rows].max() + 1), np.nan)
+            values = np.full((len(numbers), step[rows].max() + 1), np.nan)
             values[places] = column[rows]
-            series[name] = _cumulative(values) if meanings.of(name).is_count else values
-        yield batch_of([*records.values()], series, [last_rows[number] for number in records])
+            series[name] = _cumulative(values) if runs.meanings.of(name).is_count else values
+        own = runs[[known[keys[number]] for number in numbers]]
+        yield batch_of(own, series, [last_rows[number] for number in numbers])
 
 
 def _cumulative(values: Values) -> Values:

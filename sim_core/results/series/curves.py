@@ -12,7 +12,7 @@ leaving steps out. `Results.bands` keeps all runs, so it averages each over `Spa
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Hashable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator
 from itertools import groupby
 from typing import NamedTuple
 
@@ -21,7 +21,7 @@ import numpy as np
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.per_draw import has_several_seeds
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression, parse_threshold
@@ -47,28 +47,24 @@ def series_behind(metric: str, names: Collection[str], *, has_cost: bool = False
 class DrawMeans:
     """Replaces the runs of each draw by their mean curve, as `means/per_draw.py` does for metrics."""
 
-    def __init__(self, runs: Sequence[RunRecord]) -> None:
+    def __init__(self, runs: Runs) -> None:
         """Count the seeds of each draw among `runs`."""
-        merged = runs if has_several_seeds(runs) else ()
-        self._n_seeds = Counter((run.label, _draw_of(run)) for run in merged)
+        self._n_seeds = Counter(_draws_of(runs) if has_several_seeds(runs) else ())
         self._waiting: dict[Hashable, list[Values]] = {}
 
-    def add(
-        self, series: Hashable, runs: Sequence[RunRecord], values: Values
-    ) -> tuple[list[Seed], Values]:
+    def add(self, series: Hashable, runs: Runs, values: Values) -> tuple[list[Seed], Values]:
         """Take a series `[n_runs, n_steps]` of some runs, and return the draws that they complete.
 
         Without several seeds for each draw, these are the runs themselves.
         """
         if not self._n_seeds:
-            return [run.pairing for run in runs], values
+            return list(runs.pairing), values
         draws = []
         means = []
-        for run, row in zip(runs, values, strict=True):
-            draw = _draw_of(run)
-            key = series, run.label, draw
+        for (label, draw), row in zip(_draws_of(runs), values, strict=True):
+            key = series, label, draw
             self._waiting.setdefault(key, []).append(row)
-            if len(self._waiting[key]) == self._n_seeds[run.label, draw]:
+            if len(self._waiting[key]) == self._n_seeds[label, draw]:
                 rows = np.array(self._waiting.pop(key))
                 draws.append(draw)
                 with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
@@ -76,13 +72,13 @@ class DrawMeans:
         return draws, np.reshape(means, (len(draws), values.shape[1]))
 
 
-def _draw_of(run: RunRecord) -> Seed:
-    return run.pairing if run.draw is None else (run.seed, run.draw)
+def _draws_of(runs: Runs) -> Iterator[tuple[str, Seed]]:
+    """Yield the label and the draw of each run."""
+    for label, pairing, draw in zip(runs.label, runs.pairing, runs.draw, strict=True):
+        yield label, pairing if draw is None else (pairing[0], draw)
 
 
-def is_share_of_runs(
-    series: Collection[str], meanings: Meanings, runs: Sequence[RunRecord]
-) -> bool:
+def is_share_of_runs(series: Collection[str], meanings: Meanings, runs: Runs) -> bool:
     """Return whether the mean of series with only 0 and 1 is a share, which has an exact interval."""
     return not (any(meanings.of(name).is_count for name in series) or uses_no_randomness(runs))
 
@@ -113,10 +109,10 @@ def curves_of_points(runs: AlignedRuns) -> Iterator[tuple[str, dict[str, StepCur
         yield label, {name: StepCurve(steps[name], own.curve()) for name, own in sums.items()}
 
 
-def curves_of_runs(runs: AlignedRuns) -> Iterator[tuple[RunRecord, dict[str, StepCurve]]]:
-    """Yield each run with its own curve of each series, which ends when the run ends."""
+def curves_of_runs(runs: AlignedRuns) -> Iterator[tuple[tuple[str, str], dict[str, StepCurve]]]:
+    """Yield the label and the id of each run, with its own curves, which end when the run ends."""
     for batch in runs.batches(runs.labels, runs.n_steps):
-        for row, run in enumerate(batch.records):
+        for row, run_id in enumerate(batch.records.run_id):
             curves = {}
             for name in (name for name in batch.series if name != runs.clock):
                 steps, series = runs.alone(batch.rows(slice(row, row + 1)), [name])
@@ -125,4 +121,4 @@ def curves_of_runs(runs: AlignedRuns) -> Iterator[tuple[RunRecord, dict[str, Ste
                     sums = RunningSums(int(has_value.sum()))
                     sums.add(series[name][:, has_value])
                     curves[name] = StepCurve(steps[has_value], sums.curve())
-            yield run, curves
+            yield (batch.label, run_id), curves

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Rows, Runs
 from quorumlab.sim_core.results.series.stored_series import series_of
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import COLUMNS, PREFIX, under_own_names
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 
     from quorumlab.sim_core.ledger.store import Ledger
 
-StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
+StepsOf = Callable[[Runs], Iterable["pd.DataFrame"]]
 """Yields parts of a `steps_frame` that has at least these runs, in order. No run is split."""
 VALUES_AT_ONCE = 250_000
 VALUES_PER_STEP = 10
@@ -31,9 +32,7 @@ LONG_TEXT = 64
 """In a table of steps, longer settings are categorical, so that rows do not copy the string."""
 
 
-def steps_frame(
-    ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
-) -> pd.DataFrame:
+def steps_frame(ledger: Ledger, runs: Runs, names: Collection[str] | None = None) -> pd.DataFrame:
     """Return a row per run and step with its metrics; undefined values are NaN.
 
     A model that has recorded no initial state has no row for step 0. Columns `run_id`, `label` and
@@ -41,54 +40,65 @@ def steps_frame(
     """
     import pandas as pd
 
-    runs = pd.DataFrame(
-        [(run.number, run.run_id, run.label, run.replicate, run.last_held) for run in records],
-        columns=["run", "run_id", "label", "replicate", "horizon"],
+    horizons = last_held(runs)
+    owners = pd.DataFrame(
+        {
+            "run": runs.number,
+            "run_id": runs.run_id,
+            "label": runs.label,
+            "replicate": runs.replicate,
+            "horizon": horizons,
+        }
     )
-    groups: dict[tuple[str, int], dict[int, RunRecord]] = {}
-    for run in records:  # of several experiments, which may share runs
-        groups.setdefault((run.config["model"], run.last_held), {})[run.number] = run
+    models = (point.config["model"] for point in runs.point)
     steps = [
         _steps(ledger, model, group, names).assign(horizon=horizon)
-        for (model, horizon), group in groups.items()
+        for (model, horizon), group in runs.grouped(
+            zip(models, horizons.tolist(), strict=True)
+        ).items()
     ]
     all_steps = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
-    frame = runs.merge(all_steps, on=["run", "horizon"], how="inner")
+    frame = owners.merge(all_steps, on=["run", "horizon"], how="inner")
     return frame.drop(columns=["run", "horizon"]).reset_index(drop=True)
 
 
+def last_held(runs: Runs) -> Rows:
+    """Return the step up to which each run's final state holds. For an open run, that is any step."""
+    return np.where(runs.horizon == OPEN, OPEN, runs.steps)
+
+
 def steps_in_parts(
-    ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
+    ledger: Ledger, runs: Runs, names: Collection[str] | None = None
 ) -> Iterator[pd.DataFrame]:
     """Yield the `steps_frame` of a few runs at a time, or one empty frame if no run has steps."""
     is_empty = True
-    for part in _parts(records):
+    for part in _parts(runs):
         steps = steps_frame(ledger, part, names)
         if len(steps):
             is_empty = False
             yield steps
     if is_empty:
-        yield steps_frame(ledger, records[:1], names)
+        yield steps_frame(ledger, runs[:1], names)
 
 
-def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
+def _parts(runs: Runs) -> Iterator[Runs]:
     first = 0
     n_values = 0
-    for end, record in enumerate(records, 1):
-        n_values += max(record.stored.ledger_rows, VALUES_PER_STEP * record.steps)
-        if n_values >= VALUES_AT_ONCE or end in (first + RUNS_AT_ONCE, len(records)):
-            yield records[first:end]
+    for end, (stored, n_steps) in enumerate(zip(runs.stored, runs.steps.tolist(), strict=True), 1):
+        n_values += max(stored.ledger_rows, VALUES_PER_STEP * n_steps)
+        if n_values >= VALUES_AT_ONCE or end in (first + RUNS_AT_ONCE, len(runs)):
+            yield runs[first:end]
             first = end
             n_values = 0
 
 
-def _steps(
-    ledger: Ledger, model: str, records: Mapping[int, RunRecord], names: Collection[str] | None
-) -> pd.DataFrame:
+def _steps(ledger: Ledger, model: str, runs: Runs, names: Collection[str] | None) -> pd.DataFrame:
     """Return the columns `run` and `step`, and one for each series of a model's runs."""
     import pandas as pd
 
-    horizons = {number: record.steps for number, record in records.items()}
+    # Several points or experiments may share a run.
+    runs = runs[list({number: row for row, number in enumerate(runs.number.tolist())}.values())]
+    horizons = dict(zip(runs.number.tolist(), runs.steps.tolist(), strict=True))
     model_steps = OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))
     if model_steps is not None:
         return model_steps[model_steps["step"] < model_steps["run"].map(horizons)]
@@ -97,7 +107,7 @@ def _steps(
     lengths = list[int]()
     buffers: dict[str, array[float]] = {}
     n_rows = 0
-    for record, series in series_of(ledger, list(records.values()), names):
+    for record, series in series_of(ledger, runs, names):
         has_step_0 = not record.first_step or any(not np.isnan(each[0]) for each in series.values())
         first = 0 if has_step_0 else 1
         for name, values in series.items():
@@ -135,12 +145,12 @@ def axes_of(meanings: Meanings) -> dict[str, str]:
     return under_own_names(axes, COLUMNS)
 
 
-def swept_settings(records: Sequence[RunRecord], taken: Container[str]) -> pd.DataFrame:
+def swept_settings(runs: Runs, taken: Container[str]) -> pd.DataFrame:
     """Return the settings in which points differ, by label, for steps that have the columns `taken`.
 
     A series keeps its name, so a setting of that name gets a prefix.
     """
-    points = {record.label: record.point for record in records}
+    points = {label: point.values for label, point in runs.points.items()}
     keys = {key for point in points.values() for key in point}
     frame = _frame_of(list(points.values()), keys).set_axis(list(points))
     long_keys = [key for key in keys if any(len(str(value)) > LONG_TEXT for value in frame[key])]
@@ -157,11 +167,11 @@ def _frame_of(rows: list[dict[str, Any]], settings: Iterable[str]) -> pd.DataFra
     return pd.DataFrame(rows)
 
 
-def with_settings(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
+def with_settings(steps: pd.DataFrame, runs: Runs) -> pd.DataFrame:
     """Return a `steps_frame` with the `swept_settings` between `label` and `replicate`."""
     import pandas as pd
 
-    settings = swept_settings(records, steps.columns)
+    settings = swept_settings(runs, steps.columns)
     if settings.empty:
         return steps
     codes, labels = steps["label"].factorize()

@@ -12,42 +12,41 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import VALUES_AT_ONCE, swept_settings, without_settings
 from quorumlab.sim_core.settings.metrics.names import COLUMNS
 from quorumlab.sim_core.system.folders.workspace import writing_whole
 
 
 def write_steps(
-    path: Path, read: Callable[[], Iterable[pd.DataFrame]], records: Sequence[RunRecord] = ()
+    path: Path, read: Callable[[], Iterable[pd.DataFrame]], runs: Runs | None = None
 ) -> None:
-    """Write the frames from `read` as one table, with the settings of `records`.
+    """Write the frames from `read` as one table, with the settings of `runs`.
 
     `read` must yield at least one frame.
 
     Raises:
         FileWriteError: the disk is full or broken, or the folder cannot be written.
     """
+    runs = runs or Runs.of(())
     tables = _tables(read())
     first = next(tables)
     with writing_whole(path) as file:
-        if not _write(file, first.schema, chain([first], tables), records):
+        if not _write(file, first.schema, chain([first], tables), runs):
             file.seek(0)
             file.truncate()
             schema = _common_schema(_tables(read()))
             widened = (_widened(table, schema) for table in _tables(read()))
-            _write(file, schema, widened, records)
+            _write(file, schema, widened, runs)
 
 
 def _tables(frames: Iterable[pd.DataFrame]) -> Iterator[pa.Table]:
     return (pa.Table.from_pandas(frame, preserve_index=False, nthreads=1) for frame in frames)
 
 
-def _write(
-    file: BinaryIO, schema: pa.Schema, tables: Iterable[pa.Table], records: Sequence[RunRecord]
-) -> bool:
+def _write(file: BinaryIO, schema: pa.Schema, tables: Iterable[pa.Table], runs: Runs) -> bool:
     """Write tables until one has a different schema. Return whether all were written."""
-    swept = swept_settings(records, schema.names)
+    swept = swept_settings(runs, schema.names)
     (settings,) = _tables([swept])
     labels = pa.array(swept.index, pa.large_string())
 

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Collection, Iterator
 
 import numpy as np
 
@@ -15,13 +14,10 @@ from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.records.courses import Course, course_of
 from quorumlab.sim_core.results.records.interventions import first_change
-from quorumlab.sim_core.results.records.record import (
-    RunRecord,
-    meanings_of,
-    metric_names,
-)
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.records.state_counts import count_names, with_zero_counts
 from quorumlab.sim_core.results.records.units import converted_series
+from quorumlab.sim_core.results.runs import Runs, positions
 from quorumlab.sim_core.runs.records.stored import (
     LAST_COLLECTED,
     descriptions,
@@ -49,17 +45,15 @@ MAX_WITH_COURSES = 60
 
 
 def series_of(
-    ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
+    ledger: Ledger, runs: Runs, names: Collection[str] | None = None
 ) -> Iterator[tuple[RunRecord, Series]]:
     """Yield each run of one experiment with the series in `names`, or with all its courses in time."""
-    n_values = max((max(run.stored.ledger_rows, run.steps) for run in records), default=0)
-    n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // max(n_values, 1)))
-    for first in range(0, len(records), n_runs):
-        part = records[first : first + n_runs]
-        horizons = {record.number: record.steps for record in part}
-        table = OwnEntries.of(stored_model(part[0].config["model"])).step_metrics(
-            ledger, list(horizons)
-        )
+    n_values = max([1, *runs.steps.tolist(), *(stored.ledger_rows for stored in runs.stored)])
+    n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // n_values))
+    for first in range(0, len(runs), n_runs):
+        part = runs[first : first + n_runs]
+        horizons = dict(zip(part.number.tolist(), part.steps.tolist(), strict=True))
+        table = _entries(part).step_metrics(ledger, list(horizons))
         if table is None:
             counts = count_names(part)
             needed = names if names is None or counts.isdisjoint(names) else {*names, *counts}
@@ -76,18 +70,22 @@ def series_of(
                 }
                 for _, rows in table[table["step"] < table["run"].map(horizons)].groupby("run")
             }
-        for record in part:
+        for record in part.each():
             series = _from_step_0(series_by_run.get(record.number, {}), record)
             series = with_zero_counts(series, record.details)
             selected = {
                 name: values
                 for name, values in series.items()
-                if (name not in record.meanings.columns if names is None else name in names)
+                if (name not in runs.meanings.columns if names is None else name in names)
             }
             selected = converted_series(selected, record.stored.scales)
             if names:
                 selected |= _long_columns(ledger, record, names)
             yield record, selected
+
+
+def _entries(runs: Runs) -> OwnEntries:
+    return OwnEntries.of(stored_model(runs.point[0].config["model"]))
 
 
 def _long_columns(ledger: Ledger, run: RunRecord, names: Collection[str]) -> Series:
@@ -116,28 +114,24 @@ def _from_step_0(series: Series, run: RunRecord) -> Series:
     }
 
 
-def stored_series(
-    ledger: Ledger, records: Sequence[RunRecord], *, with_columns: bool = False
-) -> dict[str, str]:
+def stored_series(ledger: Ledger, runs: Runs, *, with_columns: bool = False) -> dict[str, str]:
     """Return the stored name of each series of one experiment, by the name that users write.
 
     `with_columns` adds those that are no courses in time (`Meanings.columns`).
     """
-    if not records:
+    if not runs:
         return {}
-    table = OwnEntries.of(stored_model(records[0].config["model"])).step_metrics(
-        ledger, [records[0].number]
-    )
+    table = _entries(runs).step_metrics(ledger, runs.number[:1].tolist())
     if table is None:
-        names = series_names(ledger, [record.number for record in records])
-        groups = (group for run in records for group in list_groups(run.details))
-        elsewhere = count_names(records).union(*(group.columns for group in groups))
+        names = series_names(ledger, runs.number.tolist())
+        groups = (group for details in runs.details for group in list_groups(details))
+        elsewhere = count_names(runs).union(*(group.columns for group in groups))
         names += sorted(elsewhere.difference(names))
     else:
         names = list(table.columns.drop(["run", "step"]))
-    hidden = table_columns(record.details for record in records)
+    hidden = table_columns(runs.details)
     if not with_columns:
-        hidden |= records[0].meanings.columns
+        hidden |= runs.meanings.columns
     return under_own_names({name: name for name in names if name not in hidden}, taken=())
 
 
@@ -155,7 +149,7 @@ def knows_length(record: RunRecord) -> bool:
     return record.horizon > 1 and isinstance(record.details.get(LENGTH), int)
 
 
-def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord]:
+def with_courses(ledger: Ledger, runs: Runs) -> Runs:
     """Return the runs, with courses added to a sample of them.
 
     A course is added for each metric that is the last value of a series.
@@ -163,20 +157,20 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     In a study of interventions, courses begin at the first intervention, because the warm-up is not
     a result.
     """
-    ended = [record for record in records if record.metrics]
-    if not ended or not OwnEntries.of(stored_model(ended[0].config["model"])).has_series:
-        return list(records)
-    meanings = meanings_of(records)
-    known = metric_names(ended)
+    ended = runs[runs.has_result]
+    if not ended or not _entries(ended).has_series:
+        return runs
+    meanings = runs.meanings
+    known = ended.names
     shown = [*meanings.main(known), *meanings.beyond_limit(known)][:MAX_WITH_COURSES]
     shown = list(map(meanings.series_of, shown))
-    n_values = len(shown) * max(record.steps for record in ended)
+    n_values = len(shown) * int(ended.steps.max())
     n_runs = min(MOST_COURSES, max(FEWEST_COURSES, VALUES_OF_COURSES // max(n_values, 1)))
     sample = _sample(ended, n_runs)
     stored = stored_series(ledger, sample)
     names = {name: stored[name] for name in shown if name in stored}
     if not names:
-        return list(records)
+        return runs
     courses: dict[int, dict[str, Course]] = {}
     mismatched = set[str]()
     with_steps = set[str]()
@@ -198,29 +192,22 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
                 with_steps.update([name] if course.last_step > course.first_step else [])
                 mismatched.update([] if _ends_with(record, name, values) else [name])
     kept = with_steps - mismatched
-    runs = list(records)
-    for index, run in enumerate(runs):
-        run_courses = courses.get(run.number, {})
-        if run_courses:
-            runs[index] = replace(
-                run, courses={name: run_courses[name] for name in run_courses.keys() & kept}
-            )
-    return runs
+    of_runs = (courses.get(number, {}) for number in runs.number.tolist())
+    return runs.with_columns(
+        courses=({name: each[name] for name in each.keys() & kept} for each in of_runs)
+    )
 
 
-def _sample(runs: Sequence[RunRecord], n: int) -> list[RunRecord]:
+def _sample(runs: Runs, n: int) -> Runs:
     """Return about `n` runs: the first replicates of points that are scattered over the experiment.
 
     Taking every k-th point would be biased, because in a grid those points may all have the same
     value of a factor.
     """
-    points: dict[str, list[RunRecord]] = {}
-    for run in runs:
-        points.setdefault(run.label, []).append(run)
-    point_runs = list(points.values())
+    point_runs = list(positions(runs.label).values())
     n_points = min(len(point_runs), n // min(2, len(point_runs[0])))  # two reveal variation
     chosen = np.random.default_rng(0).permutation(len(point_runs))[:n_points]
-    return [run for index in sorted(chosen) for run in point_runs[index][: n // n_points]]
+    return runs[[row for index in sorted(chosen) for row in point_runs[index][: n // n_points]]]
 
 
 def _ends_with(record: RunRecord, metric: str, values: Values) -> bool:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -21,10 +21,9 @@ import numpy as np
 import pyarrow as pa
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.model_interface.simulation import Metrics
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names, with_metrics
 from quorumlab.sim_core.results.records.state_counts import COUNTERS
 from quorumlab.sim_core.results.records.units import cell_in
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.tables.containers import REPEATED_LABEL
 from quorumlab.sim_core.results.tables.run_tables import WHOLE_RESULT, Part, RunTables, table_names
 from quorumlab.sim_core.runs.records.schemas import is_number
@@ -32,6 +31,9 @@ from quorumlab.sim_core.runs.records.stored import descriptions, list_groups
 from quorumlab.sim_core.settings.metrics.expressions import in_group
 from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.text.doubts import Doubt
+
+Cells = dict[str, dict[int, float | None]]
+"""The values of metrics, by name and by the `number` of the run."""
 
 
 def labels_in(column: pa.ChunkedArray) -> Any:
@@ -57,15 +59,15 @@ def _label_of(value: object) -> str | None:
     return str(value).removesuffix(".0") if isinstance(value, float) else str(value)
 
 
-def is_counter(run: RunRecord, table: str) -> bool:
+def is_counter(details: Mapping[str, Any], table: str) -> bool:
     """Return whether a run's table is a `Counter`, in which a missing key means 0."""
-    counters = run.details.get(COUNTERS, {})
+    counters = details.get(COUNTERS, {})
     note = counters.get(table) or counters.get("" if table == WHOLE_RESULT else table)
     return note is not None and not note.get("is_refuted")
 
 
-def look_up(tables: RunTables, names: Sequence[str]) -> tuple[dict[int, Metrics], list[Doubt]]:
-    """Return the cells by the `number` of the run, and a warning for each label that a run repeats.
+def look_up(tables: RunTables, names: Sequence[str]) -> tuple[Cells, list[Doubt]]:
+    """Return the cells that have these names, and a warning for each label that a run repeats.
 
     A name is left out if no run has its label, unless that is a number and the table a named `Counter`.
     """
@@ -74,58 +76,73 @@ def look_up(tables: RunTables, names: Sequence[str]) -> tuple[dict[int, Metrics]
     for schema, part in parts.items():
         for name, column, label in _queries(tables, part, names):
             queries[schema, label].append((name, column))
+    if not queries:
+        return {}, []
     firsts = {schema: tables.columns_of(parts[schema])[1] for schema, _ in queries}
     columns = [*firsts.values(), *(column for each in queries.values() for _, column in each)]
-    values = defaultdict[int, Metrics](dict)
+    values: Cells = defaultdict(dict)
     repeated = {}
-    for batch, rows, ends in tables.batches(columns) if queries else ():
+    for batch, rows, ends in tables.batches(columns):
         labels = {first: np.split(labels_in(rows[first]), ends) for first in {*firsts.values()}}
         for index, (run, _, stored, _) in enumerate(batch):
             own = labels[firsts[stored.schema]][index] if stored.schema in firsts else ()
             for row, label in enumerate(own, ends[index] - len(own)):
                 for name, column in queries.get((stored.schema, label), ()):
-                    cell = cell_in(run.meanings.of(name).unit, rows[column][row].as_py())
-                    if name in values[run.number]:
+                    cell = cell_in(tables.runs.meanings.of(name).unit, rows[column][row].as_py())
+                    if run.number in values[name]:
                         repeated[name] = _repeated(
                             tables, name, column, firsts[stored.schema], label
                         )
                         cell = None
-                    values[run.number][name] = cell
-    found = {name for own in values.values() for name in own}
-    asked = dict.fromkeys(name for each in queries.values() for name, _ in each)
-    for run in (*(part.run for part in tables.parts), *tables.empty, *tables.lacking):
-        is_zero = is_counter(run, tables.name)
-        for name in asked:
-            if name in found or (
-                is_zero and re.fullmatch(rf"{re.escape(tables.name)}\.-?[\d.]+", name)
-            ):
-                values[run.number].setdefault(name, 0.0 if is_zero else None)
+                    values[name][run.number] = cell
+    is_zero = {
+        number: is_counter(details, tables.name)
+        for runs in (tables.runs, tables.empty, tables.lacking)
+        for number, details in zip(runs.number.tolist(), runs.details, strict=True)
+    }
+    for name in dict.fromkeys(name for each in queries.values() for name, _ in each):
+        if name in values:
+            defaults = {number: 0.0 if zero else None for number, zero in is_zero.items()}
+            values[name] = defaults | values[name]
+        elif re.fullmatch(rf"{re.escape(tables.name)}\.-?[\d.]+", name) and any(is_zero.values()):
+            values[name] = {number: 0.0 for number, zero in is_zero.items() if zero}
     return values, list(repeated.values())
 
 
-def with_all_cells(
-    workspace: Path, records: list[RunRecord]
-) -> tuple[list[RunRecord], dict[str, list[str]]]:
+def with_cells(runs: Runs, cells: Cells) -> Runs:
+    """Return the runs with further values of metrics. A run without a cell keeps its value."""
+    numbers = runs.number.tolist()
+    return runs.with_metrics(
+        {
+            name: np.array(
+                list(map(own.get, numbers, runs.values(name).tolist(), strict=True)), dtype=float
+            )
+            for name, own in cells.items()
+        }
+    )
+
+
+def with_all_cells(workspace: Path, runs: Runs) -> tuple[Runs, dict[str, list[str]]]:
     """Return the runs with the cells that other runs have as metrics, and each table's numeric columns."""
-    finished = [run for run in records if run.metrics]
-    uneven = [
-        name for name in metric_names(finished) if any(name not in r.metrics for r in finished)
-    ]
-    cells = defaultdict[int, Metrics](dict)
+    finished = runs.finished
+    reported = dict(zip(finished.number.tolist(), finished.reported, strict=True))
+    in_all = set(finished.names).intersection(*set(finished.reported))
+    uneven = [name for name in finished.names if name not in in_all]
+    cells: Cells = defaultdict(dict)
     columns = {}
-    for name in table_names(finished):
+    for table in table_names(finished):
         with suppress(UserError):  # a lost file is reported to those who ask for its table
-            having = [run for run in finished if name in descriptions(run.details)]
-            tables = RunTables(workspace, having, name)
+            having = finished[[table in descriptions(details) for details in finished.details]]
+            tables = RunTables(workspace, having, table)
             if not tables.has_steps:
-                columns[name] = [each.name for each in tables.schema if is_number(each.type)][1:]
-                for number, own in look_up(tables, uneven)[0].items():
-                    cells[number] |= {key: cell for key, cell in own.items() if cell is not None}
-
-    def lacking(run: RunRecord) -> Metrics:
-        return {name: cell for name, cell in cells[run.number].items() if name not in run.metrics}
-
-    return with_metrics(records, lacking), columns
+                columns[table] = [each.name for each in tables.schema if is_number(each.type)][1:]
+                for name, own in look_up(tables, uneven)[0].items():
+                    cells[name] |= {
+                        number: cell
+                        for number, cell in own.items()
+                        if cell is not None and name not in reported[number]
+                    }
+    return with_cells(runs, cells), columns
 
 
 def _queries(tables: RunTables, part: Part, names: Sequence[str]) -> Iterator[tuple[str, str, str]]:
@@ -138,7 +155,10 @@ def _queries(tables: RunTables, part: Part, names: Sequence[str]) -> Iterator[tu
     }
     if len(others) == len(starts) == 1:
         starts[""] = others[0].name
-    prefixes = [f"{tables.name}.", *([""] if _is_whole_result(part.run, tables.name) else [])]
+    prefixes = [
+        f"{tables.name}.",
+        *([""] if _is_whole_result(part.run.details, tables.name) else []),
+    ]
     for name in names if part.stored.last_step is None else ():
         for start, column in ((p + start, c) for p in prefixes for start, c in starts.items()):
             if name.startswith(start):
@@ -146,8 +166,8 @@ def _queries(tables: RunTables, part: Part, names: Sequence[str]) -> Iterator[tu
                 yield name, column, label.removesuffix(".0") if is_number(first.type) else label
 
 
-def _is_whole_result(run: RunRecord, table: str) -> bool:
-    groups = (group for group in list_groups(run.details) if group.table == table)
+def _is_whole_result(details: Mapping[str, Any], table: str) -> bool:
+    groups = (group for group in list_groups(details) if group.table == table)
     names = (name for group in groups for name in (*group.series, *(group.cells or ())))
     return table == WHOLE_RESULT or any(not f"{name}.".startswith(f"{table}.") for name in names)
 

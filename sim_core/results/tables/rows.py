@@ -1,19 +1,19 @@
 """Make a point of each row of the table that the runs return, as the setting `within` asks.
 
 A model that tries three rules at five loads in one run returns 15 rows. With `within: [load, rule]`,
-each of its runs becomes 15 records, as if `load` and `rule` were swept parameters:
+each of its runs becomes 15 entries of `Runs`, as if `load` and `rule` were swept parameters:
 
-    the run          its records
+    the run          its entries
     size-100, 0      size-100_load-0_rule-fixed, 0      delay 99.1
                      size-100_load-0_rule-greedy, 0     delay 100.3
 
-All code that reads records thus sees ordinary points. The records of a run keep its seed and its
+All code that reads runs thus sees ordinary points. The entries of a run keep its seed and its
 replicate number, so they are paired. Each has the other numeric columns of its row as metrics, the other
 strings as categories, and the run's results from outside the table. Code that counts runs or reads their
-files gets them back with `record.whole_runs`.
+files gets them back with `Runs.whole`.
 
-A point of the study gets the rows that any of its runs has. A run that lacks one has a record without
-these values, like any run with an undefined metric. A failed run has a failed record for each row.
+A point of the study gets the rows that any of its runs has. A run that lacks one has an entry without
+these values, like any run with an undefined metric. A failed run has a failed entry for each row.
 
 Reading never fails because of `within`, so that the runs stay accessible. They are then left whole, with
 a warning, which `within_checks.py` turns into an error while the experiment runs.
@@ -22,20 +22,20 @@ a warning, which `within_checks.py` turns into an error while the experiment run
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from itertools import chain, count, groupby
-from operator import attrgetter
+from itertools import chain, count
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import numpy as np
 import pyarrow as pa
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.results.lists import without_metrics
-from quorumlab.sim_core.results.records.categories import UNKNOWN, categories_of
-from quorumlab.sim_core.results.records.metric_columns import MetricColumns
-from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, metric_names
+from quorumlab.sim_core.results.records.categories import CATEGORIES, UNKNOWN
+from quorumlab.sim_core.results.records.record import PointFacts, PointOrigin
+from quorumlab.sim_core.results.runs import Runs, objects, positions
 from quorumlab.sim_core.results.tables.run_tables import RunTables, table_names
 from quorumlab.sim_core.runs.planning.plan import BASE_POINT
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
@@ -50,7 +50,6 @@ from quorumlab.sim_core.runs.records.row_keys import (
 )
 from quorumlab.sim_core.runs.records.schemas import is_number
 from quorumlab.sim_core.runs.records.stored import list_groups
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import last_of
 from quorumlab.sim_core.settings.metrics.names import (
     COST,
@@ -81,26 +80,25 @@ class _Table(NamedTuple):
     example: pa.Table
 
 
-def as_rows(workspace: Path, records: list[RunRecord], within: Sequence[str]) -> list[RunRecord]:
-    """Return a record for each row of an experiment's runs, in order of point, row and replicate."""
-    finished = [run for run in records if run.state == State.FINISHED]
+def as_rows(workspace: Path, runs: Runs, within: Sequence[str]) -> Runs:
+    """Return an entry for each row of an experiment's runs, in order of point, row and replicate."""
+    finished = runs.finished
     if not finished:
-        return records
+        return runs
     try:
         table = _read(workspace, finished, within)
         if table is not None:
-            return _split(records, table)
+            return _split(runs, table)
         doubt = Doubt(UNREAD, f"{SECTION}: the table has no rows in any run")
     except UserError as error:
         doubt = Doubt(UNUSABLE if isinstance(error, ConfigurationError) else UNREAD, str(error))
-    first, *others = records
-    return [first.with_warnings([doubt]), *others]
+    return runs.with_warnings([doubt])
 
 
-def _read(workspace: Path, finished: Sequence[RunRecord], within: Sequence[str]) -> _Table | None:
+def _read(workspace: Path, finished: Runs, within: Sequence[str]) -> _Table | None:
     """Return the table that has the columns, or None if it is empty so far."""
     tables = {name: RunTables(workspace, finished, name) for name in table_names(finished)}
-    empty = {name or "result" for run in finished for name in run.details.get("empty", ())}
+    empty = {name or "result" for names in finished.detail("empty", ()) for name in names}
 
     def example(name: str) -> pa.Table:
         parts = tables[name].parts
@@ -132,23 +130,39 @@ def _is_string(kind: pa.DataType) -> bool:
     return bool(pa.types.is_string(kind) or pa.types.is_large_string(kind))
 
 
-def _split(records: Sequence[RunRecord], table: _Table) -> list[RunRecord]:
-    _expect_new_factors(records, table.keys)
-    runs = _without_table(records, table.keys.table)
-    points = [list(own) for _, own in groupby(runs, attrgetter("point_index"))]
-    keys = _keys_of_points(points, table)
-    maker = _RowMaker(table, runs)
-    indices = count()
-    return [
-        record
-        for own, own_keys in zip(points, keys, strict=True)
-        for key in own_keys
-        for record in maker.records(own, key, next(indices))
-    ]
+def _split(runs: Runs, table: _Table) -> Runs:
+    _expect_new_factors(runs, table.keys)
+    runs = _without_table(runs, table.keys.table)
+    groups = list(positions(runs.point).values())
+    numbers = runs.number.tolist()
+    keys = _keys_of_points([[numbers[place] for place in group] for group in groups], table)
+    labels = set[str]()
+    places, points, cells = list[int](), list[PointFacts](), list[dict[str, Any]]()
+    for group, own_keys in zip(groups, keys, strict=True):
+        for key in own_keys:
+            values = dict(zip(table.keys.names, key, strict=True))
+            point = _point_of_row(runs.point[group[0]], values, labels)
+            labels.add(point.label)
+            places += group
+            points += [point] * len(group)
+            cells += [table.rows.get(numbers[place], {}).get(key, {}) for place in group]
+    of_rows = {
+        name: np.array([own.get(column) for own in cells], dtype=np.float64)
+        for name, column in _metric_columns(runs, table).items()
+    }
+    rows = runs[places]
+    return rows.with_only_metrics(of_rows | rows.metrics).with_columns(
+        point=points,
+        details=(_details(*pair, table.strings) for pair in zip(rows.details, cells, strict=True)),
+        # The ledger has one MLflow run for each run, but each row has its own.
+        stored=(stored._replace(mlflow_run_id=None, published=False) for stored in rows.stored),
+        simulated=objects(runs.each())[places],
+    )
 
 
-def _expect_new_factors(records: Sequence[RunRecord], keys: KeyColumns) -> None:
-    varied = {plain_name(key) for run in records for key in (*run.point, *(run.drawn or ()))}
+def _expect_new_factors(runs: Runs, keys: KeyColumns) -> None:
+    settings = [*(point.values for point in runs.points.values()), *filter(None, runs.drawn)]
+    varied = set(map(plain_name, chain.from_iterable(settings)))
     for name in varied.intersection(keys.names):
         raise ConfigurationError(
             f"the study already varies {name} between runs",
@@ -157,26 +171,29 @@ def _expect_new_factors(records: Sequence[RunRecord], keys: KeyColumns) -> None:
         )
 
 
-def _without_table(records: Sequence[RunRecord], table: str) -> list[RunRecord]:
+def _without_table(runs: Runs, table: str) -> Runs:
     """Return the runs without the metrics and series that come from a table."""
-    groups = [each for run in records for each in list_groups(run.details) if each.table == table]
+    groups = [
+        each for details in runs.details for each in list_groups(details) if each.table == table
+    ]
     stored = {
         name for each in groups for name in (*each.series, *(each.cells or ()), *each.categories)
     }
     names = {*stored, *map(own_name, stored)}.difference(RESOURCES)
-    meanings = records[0].meanings
+    meanings = runs.meanings
     meanings = replace(meanings, columns=meanings.columns | names, lists=meanings.lists - names)
-    runs = without_metrics(records, {*names, *map(last_of, names)})
-    return [replace(run, meanings=meanings) for run in runs]
+    return without_metrics(runs, {*names, *map(last_of, names)}).with_meanings(meanings)
 
 
-def _keys_of_points(points: Sequence[Sequence[RunRecord]], table: _Table) -> list[list[RowKey]]:
-    """Return the rows of each point. One that has none so far is expected to get those of the others.
+def _keys_of_points(points: Sequence[Sequence[int]], table: _Table) -> list[list[RowKey]]:
+    """Return the rows of each point, given the `number` of each of its runs.
+
+    A point that has no rows so far is expected to get those of the others.
 
     Raises:
         ConfigurationError: The runs share no rows, or have too many.
     """
-    tables = [[rows for run in own if (rows := table.rows.get(run.number))] for own in points]
+    tables = [[rows for number in own if (rows := table.rows.get(number))] for own in points]
     keys = [list(dict.fromkeys(chain.from_iterable(own))) for own in tables]
     repeated = [(own, found) for own, found in zip(tables, keys, strict=True) if len(own) > 1]
     if repeated and all(sum(map(len, own)) == len(found) for own, found in repeated):
@@ -194,65 +211,46 @@ def _keys_of_points(points: Sequence[Sequence[RunRecord]], table: _Table) -> lis
     return keys
 
 
-class _RowMaker:
-    """Creates the records of rows, so that those of one point share their settings in memory."""
+def _metric_columns(runs: Runs, table: _Table) -> dict[str, str]:
+    """Return the column of the table for each metric of the rows."""
+    taken = (*RESOURCES, COST) if runs.meanings.has_cost else RESOURCES
+    of_runs = set(map(own_name, set(runs.names).difference(RESOURCES)))
+    # A result of the whole run keeps its name, so a column of that name gets the table's too.
+    stored = {
+        stored_name(f"{table.keys.table}.{name}" if name in of_runs else name): name
+        for name in table.numbers
+    }
+    return under_own_names(stored, taken)
 
-    def __init__(self, table: _Table, runs: Sequence[RunRecord]) -> None:
-        self._table = table
-        self._labels: set[str] = set()
-        self._columns = MetricColumns()
-        taken = (*RESOURCES, COST) if runs[0].meanings.has_cost else RESOURCES
-        of_runs = set(map(own_name, set(metric_names(runs)).difference(RESOURCES)))
-        # A result of the whole run keeps its name, so a column of that name gets the table's too.
-        stored = {
-            stored_name(f"{table.keys.table}.{name}" if name in of_runs else name): name
-            for name in table.numbers
-        }
-        self._metrics = under_own_names(stored, taken)
-        """The column of each metric."""
 
-    def records(self, runs: Sequence[RunRecord], key: RowKey, index: int) -> Iterator[RunRecord]:
-        """Yield the records of one row for the runs of one point."""
-        first = runs[0]
-        values = dict(zip(self._table.keys.names, key, strict=True))
-        swept = flatten({"parameters": values})
-        label = self._label(first.label, values)
-        point = first.point | swept
-        origin = _with_swept(first.origin, swept)
-        config = first.config | {"parameters": first.config.get("parameters", {}) | values}
-        for run in runs:
-            cells = self._table.rows.get(run.number, {}).get(key, {})
-            numbers = {name: _number(cells.get(column)) for name, column in self._metrics.items()}
-            yield replace(
-                run,
-                label=label,
-                point_index=index,
-                point=point,
-                origin=origin,
-                config=config,
-                metrics=self._columns.add({**numbers, **run.metrics} if run.metrics else {}),
-                details=self._details(run, cells),
-                # The ledger has one MLflow run for each run, but each row has its own.
-                stored=replace(run.stored, mlflow_run_id=None, published=False),
-                whole=run,
-            )
+def _details(
+    of_run: Mapping[str, Any], cells: Mapping[str, Any], strings: list[str]
+) -> Mapping[str, Any]:
+    """Return the details of a run, with the columns `strings` of one row as categories."""
+    if strings and not cells:
+        return {**of_run, UNKNOWN: strings}
+    categories = {name: cells[name] for name in strings if cells.get(name) is not None}
+    if not categories:
+        return of_run
+    return {**of_run, CATEGORIES: {**of_run.get(CATEGORIES, {}), **categories}}
 
-    def _details(self, run: RunRecord, cells: Mapping[str, Any]) -> dict[str, Any]:
-        if self._table.strings and not cells:
-            return run.details | {UNKNOWN: self._table.strings}
-        strings = {name: cells[name] for name in self._table.strings if cells.get(name) is not None}
-        if not strings:
-            return run.details
-        return run.details | {"categories": {**categories_of(run), **strings}}
 
-    def _label(self, of_run: str, values: Mapping[str, Scalar]) -> str:
-        """Return a new label, as a sweep over the values would write it."""
-        words = [f"{_word(name)}-{_word(value)}" for name, value in values.items()]
-        label = "_".join(words if of_run == BASE_POINT.label else [of_run, *words])
-        candidates: Iterable[str] = chain([label], (f"{label}_{n}" for n in count(2)))
-        label = next(each for each in candidates if each not in self._labels)
-        self._labels.add(label)
-        return label
+def _point_of_row(
+    point: PointFacts, values: dict[str, Scalar], taken: Collection[str]
+) -> PointFacts:
+    """Return the point that a sweep over a row's values would make, after those with the labels `taken`."""
+    words = [f"{_word(name)}-{_word(value)}" for name, value in values.items()]
+    label = "_".join(words if point.label == BASE_POINT.label else [point.label, *words])
+    candidates = chain([label], (f"{label}_{n}" for n in count(2)))
+    swept = flatten({"parameters": values})
+    return replace(
+        point,
+        label=next(each for each in candidates if each not in taken),
+        index=len(taken),
+        values=point.values | swept,
+        origin=_with_swept(point.origin, swept),
+        config=point.config | {"parameters": point.config.get("parameters", {}) | values},
+    )
 
 
 def _with_swept(origin: PointOrigin, swept: Mapping[str, Scalar]) -> PointOrigin:
@@ -273,7 +271,3 @@ def _word(value: Scalar) -> str:
         return {None: "null", True: "true", False: "false"}[value]
     text = f"{value:.12g}" if isinstance(value, float) else str(value)
     return re.sub(r"[^\w.-]+", "-", text)[:MAX_WORD].rstrip("-")
-
-
-def _number(cell: Any) -> float | None:
-    return None if cell is None else float(cell)

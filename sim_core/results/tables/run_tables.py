@@ -15,7 +15,8 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.frame import Frame
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.tables.containers import dictionary_keys
 from quorumlab.sim_core.results.tables.joined import FEWEST_JOINED, JoinedCopies, join_key
 from quorumlab.sim_core.runs.files.run_files import RunFiles
@@ -31,7 +32,6 @@ from quorumlab.sim_core.runs.records.stored import (
     is_in_empty,
     table_file,
 )
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 LAST = -1
@@ -51,8 +51,13 @@ class Part(NamedTuple):
     run: RunRecord
     file: StoredFile
     stored: Description
-    is_from_metrics: bool = False
-    """Whether the run has a dictionary of metrics in place of the file."""
+    keys: Sequence[str] = ()
+    """The keys of the dictionary of metrics that the run has in place of the file, if it has one."""
+
+    @property
+    def is_from_metrics(self) -> bool:
+        """Whether the run has a dictionary of metrics in place of the file."""
+        return bool(self.keys)
 
 
 class Batch(NamedTuple):
@@ -64,22 +69,20 @@ class Batch(NamedTuple):
     """The row after the last one of each part."""
 
 
-def table_names(records: Iterable[RunRecord]) -> list[str]:
-    """Return the names of the tables that any of the runs has."""
-    return sorted({name for record in records for name in descriptions(record.details)})
+def table_names(runs: Runs) -> list[str]:
+    """Return the names of the tables that any finished run has."""
+    return sorted({name for details in runs.finished.details for name in descriptions(details)})
 
 
 class RunTables:
     """The tables with a given name, from all runs that have a valid result."""
 
-    def __init__(
-        self, workspace: Path, records: Sequence[RunRecord], name: str, *, at_end: bool = False
-    ) -> None:
+    def __init__(self, workspace: Path, runs: Runs, name: str, *, at_end: bool = False) -> None:
         """Locate the tables, without reading them.
 
         Args:
             workspace: The workspace that holds the runs' files.
-            records: The runs. Only finished runs are used.
+            runs: The runs. Only finished runs are used.
             name: The name of the table.
             at_end: Whether to use a run's final agents, if stored, instead of its collected agents.
 
@@ -87,36 +90,43 @@ class RunTables:
             UserError: no run has such a table.
         """
         self.name = name
-        self.parts = list[Part]()
-        self.lacking = list[RunRecord]()
-        self.empty: list[RunRecord] = []
-        """Runs that returned an empty container instead of the table."""
         self._copies = JoinedCopies(workspace)
         files = RunFiles(workspace)
-        for run in (record for record in whole_runs(records) if record.state == State.FINISHED):
+        runs = runs.whole.finished
+        parts: dict[int, Part] = {}
+        is_empty = np.zeros(len(runs), dtype=bool)
+        for row, run in enumerate(runs.each()):
             run_tables = descriptions(run.details)
             folder = files.of(run.run_id, run.horizon, run.stored.attempt)
             if name in run_tables:
                 final = name.removesuffix("agents") + FINAL_AGENTS
                 key = final if at_end and final in run_tables else name
-                self.parts.append(
-                    Part(run, StoredFile(folder, table_file(key, run_tables)), run_tables[key])
-                )
+                file = StoredFile(folder, table_file(key, run_tables))
+                parts[row] = Part(run, file, run_tables[key])
             elif is_in_empty(run.details, name):
-                self.empty.append(run)
-            elif keys := dictionary_keys(run, name):
+                is_empty[row] = True
+            elif keys := [
+                key
+                for key in dictionary_keys(run.details, runs.reported[row], name)
+                if runs.has(f"{name}.{key}")  # those of a list are no metrics any more
+            ]:
                 file = StoredFile(folder, table_file(name, [*run_tables, name]))
-                entries = Description(len(keys), "", "", None)
-                self.parts.append(Part(run, file, entries, is_from_metrics=True))
-            else:
-                self.lacking.append(run)
-        built = [part.run for part in self.parts if part.is_from_metrics]
-        if built and any(each.names != DICTIONARY.names for each in self._schemas.values()):
-            self.parts = [part for part in self.parts if not part.is_from_metrics]
-            self.lacking += built
+                parts[row] = Part(run, file, Description(len(keys), "", "", None), keys)
+        self.parts = list(parts.values())
+        has_dictionaries = any(part.is_from_metrics for part in self.parts)
+        if has_dictionaries and any(
+            each.names != DICTIONARY.names for each in self._schemas.values()
+        ):
+            parts = {row: part for row, part in parts.items() if not part.is_from_metrics}
+            self.parts = list(parts.values())
+        self.runs = runs[list(parts)]
+        """The run of each part."""
+        self.empty = runs[is_empty]
+        """Runs that returned an empty container instead of the table."""
+        self.lacking = runs[np.setdiff1d(np.flatnonzero(~is_empty), list(parts))]
         if self.parts or self.empty:
             return
-        if any(name in arrays_of(run.details) for run in self.lacking):
+        if any(name in arrays_of(details) for details in self.lacking.details):
             raise UserError(
                 f"{shown(name)} is an array, and no table",
                 subjects=(name,),
@@ -171,7 +181,7 @@ class RunTables:
         """Return some columns and steps of a run's table, converted to the common types."""
         schema = self._schema_of(columns)
         if part.is_from_metrics:
-            return conformed(_dictionary_table(part.run, self.name), schema)
+            return conformed(_dictionary_table(part, self.name), schema)
         stored_names = self._schemas[part.stored.schema].names
         with pq.ParquetFile(self.checked(part).source(), pre_buffer=False) as file:
             wanted = [name for name in stored_names if name in schema.names]
@@ -219,20 +229,12 @@ class RunTables:
 
     @cached_property
     def _frame(self) -> Frame:
-        return Frame([part.run for part in self.parts] or self.empty)
+        return Frame(self.runs or self.empty)
 
     @cached_property
     def of_runs(self) -> pd.DataFrame:
         """A row for each part, with the columns that distinguish its run from the other runs."""
-        keys = [factor.key for factor in self._frame.factors]
-        keys += [field.name for field in self._frame.fields if field.name == "draw"]
-        free = (key for key in keys if key not in self.schema.names)
-        return self._frame.table()[["run_id", "label", *free, "replicate", "model_seed"]]
-
-    def _factors(self) -> pd.DataFrame:
-        """Return a row for each run, with its factors by their plain names and the study's part."""
-        taken = {*self.schema.names, *self.of_runs}
-        return self._frame.select([*self._frame.plain_factors(taken), *self._frame.part], taken)
+        return self._frame.identifiers(without=self.schema.names)
 
     def frame(
         self,
@@ -248,7 +250,7 @@ class RunTables:
             UserError: there is no such column, or the table has no steps.
         """
         table_columns = self.schema.names[1:]
-        factors = self._factors()
+        factors = self._frame.plain_factors({*self.schema.names, *self.of_runs})
         if not self.parts:  # an empty container has any column
             own = pd.DataFrame(columns=list(columns or ()))
             return pd.concat([self.of_runs.head(0), own, factors.head(0)], axis=1)
@@ -293,17 +295,16 @@ def in_batches(parts: Sequence[Part]) -> Iterator[Sequence[Part]]:
             n_rows = 0
 
 
-def _dictionary_table(run: RunRecord, name: str) -> pa.Table:
-    keys = dictionary_keys(run, name)
-    values = [run.metrics[f"{name}.{key}"] for key in keys]
-    return pa.table([[run.replicate] * len(keys), keys, values], schema=DICTIONARY)
+def _dictionary_table(part: Part, name: str) -> pa.Table:
+    values = [part.run.metrics[f"{name}.{key}"] for key in part.keys]
+    return pa.table([[part.run.replicate] * len(values), part.keys, values], schema=DICTIONARY)
 
 
 def columns_of_run(
     workspace: Path, run: RunRecord, table: str, columns: Sequence[str]
 ) -> dict[str, NDArray[np.float64]]:
     """Return numeric columns of one finished run's table. An empty cell is NaN."""
-    tables = RunTables(workspace, [run], table)
+    tables = RunTables(workspace, Runs.of([run.simulated or run]), table)
     rows = tables.read(tables.parts[0], columns)
     return {name: rows[name].cast(pa.float64(), safe=False).to_numpy() for name in columns}
 

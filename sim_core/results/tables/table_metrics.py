@@ -11,7 +11,7 @@ metric.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import pairwise
@@ -23,13 +23,17 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.model_interface.simulation import Metrics
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs, with_metrics
-from quorumlab.sim_core.results.tables.lookups import is_counter, labels_in, look_up
+from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.results.tables.lookups import (
+    Cells,
+    is_counter,
+    labels_in,
+    look_up,
+    with_cells,
+)
 from quorumlab.sim_core.results.tables.run_tables import Batch, Part, RunTables, table_names
 from quorumlab.sim_core.runs.records.schemas import is_number
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS, is_in_empty
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import (
     IN_GROUP,
     PERCENTILE,
@@ -79,7 +83,9 @@ def _has_history(table: RunTables) -> bool:
 
 
 def _has_all_steps(part: Part) -> bool:
-    return bool(part.run.config.get("collect", {}).get("every") == 1 or not part.stored.last_step)
+    return bool(
+        part.run.point.config.get("collect", {}).get("every") == 1 or not part.stored.last_step
+    )
 
 
 def _as_group(text: str, kind: pa.DataType) -> str:
@@ -92,12 +98,12 @@ def _as_group(text: str, kind: pa.DataType) -> str:
 class TableMetrics:
     """Finds and computes the metrics of some runs' tables."""
 
-    def __init__(self, workspace: Path, records: Sequence[RunRecord]) -> None:
-        self._records = records
+    def __init__(self, workspace: Path, runs: Runs) -> None:
+        self._runs = runs
         self._workspace = workspace
         self._known_groups: dict[tuple[str, str], set[str | None]] = {}
-        names = table_names(run for run in records if run.state == State.FINISHED)
-        self._tables = {name: RunTables(workspace, records, name, at_end=True) for name in names}
+        names = table_names(runs)
+        self._tables = {name: RunTables(workspace, runs, name, at_end=True) for name in names}
         self._dictionaries: dict[str, RunTables] = {}
 
     def _split(self, text: str) -> tuple[str, Expression | None, re.Match[str] | None]:
@@ -212,9 +218,7 @@ class TableMetrics:
         dictionary, _, column = name.rpartition(".")
         if column in ("key", "value") and dictionary not in (*self._tables, *self._dictionaries):
             with suppress(UserError):  # no run has such a dictionary
-                self._dictionaries[dictionary] = RunTables(
-                    self._workspace, self._records, dictionary
-                )
+                self._dictionaries[dictionary] = RunTables(self._workspace, self._runs, dictionary)
         built = self._dictionaries.get(dictionary)
         return (built, column, ()) if built and _column(built, column) else None
 
@@ -326,7 +330,7 @@ class TableMetrics:
             f"{name} has {listed(table.schema.names[1:])}" for name, table in self._tables.items()
         )
 
-    def added(self, names: Iterable[str]) -> list[RunRecord]:
+    def added(self, names: Iterable[str]) -> Runs:
         """Return the runs with each of the named metrics that their tables provide.
 
         A label that a run repeats gives that run no value, and a warning for `check_labels`.
@@ -335,66 +339,65 @@ class TableMetrics:
             UserError: see `parse`, or a file is missing.
         """
         names = list(names)
-        values: dict[int, Metrics] = {run.number: {} for run in self._records}
+        cells: Cells = {}
         doubts = []
         for table in self._tables.values():
-            cells, repeated = look_up(table, names)
+            found, repeated = look_up(table, names)
             doubts += repeated
-            for number, own in cells.items():
-                values[number] |= own
-        looked_up = set[str]().union(*values.values())
-        parsed = {name: self.parse(name) for name in names if name not in looked_up}
-        for name in (name for name, metric in parsed.items() if metric is None):
-            for number, value in self._of_empty(name).items():
-                values[number][name] = value
+            cells |= {name: cells.get(name, {}) | own for name, own in found.items()}
+        parsed = {name: self.parse(name) for name in names if name not in cells}
+        for name, metric in parsed.items():
+            if metric is None and (of_empty := self._of_empty(name)):
+                cells[name] = of_empty
         metrics = {name: metric for name, metric in parsed.items() if metric}
-        for own in values.values():
-            own |= dict.fromkeys(metrics)
+        cells |= {name: dict.fromkeys(self._runs.number.tolist()) for name in metrics}
         for table in dict.fromkeys(metric.table for metric in metrics.values()):
             of_table = {name: metric for name, metric in metrics.items() if metric.table is table}
-            for run, name, value in self._evaluated(table, of_table):
-                values[run.number][name] = value
-        runs = with_metrics(self._records, lambda run: values[run.number] if run.metrics else {})
-        return [runs[0].with_warnings(doubts), *runs[1:]] if doubts else runs
+            for number, name, value in self._evaluated(table, of_table):
+                cells[name][number] = value
+        return with_cells(self._runs, cells).with_warnings(doubts)
 
     def _evaluated(
         self, table: RunTables, metrics: dict[str, TableMetric]
-    ) -> Iterator[tuple[RunRecord, str, float | None]]:
-        """Yield the value of each metric of one table for each run."""
+    ) -> Iterator[tuple[int, str, float | None]]:
+        """Yield the `number` of each run with each metric of one table, and its value."""
         at_end = {name: metric for name, metric in metrics.items() if not metric.over_steps}
         columns = [column for metric in at_end.values() for column in metric.columns]
         for parts, rows, ends in _last_rows(table, columns) if at_end else ():
             for name, metric in at_end.items():
                 for part, value in zip(parts, _values(metric, rows, ends), strict=True):
-                    yield part.run, name, value
+                    yield part.run.number, name, value
         for name, metric in metrics.items():
             if metric.over_steps:
-                history = RunTables(self._workspace, self._records, table.name)
+                history = RunTables(self._workspace, self._runs, table.name)
                 for part, last in zip(history.parts, table.parts, strict=True):
-                    yield part.run, name, _over_steps(metric, history, part, last)
+                    yield part.run.number, name, _over_steps(metric, history, part, last)
             if metric.function.function in TOTALS:
-                yield from ((run, name, 0.0) for run in table.empty)
+                yield from ((number, name, 0.0) for number in table.empty.number.tolist())
 
     def _of_empty(self, name: str) -> dict[int, float | None]:
         """Return each run's value of a query on a container that is empty in all of them."""
         _, function, _ = self._split(name)
         queried = function.series if function else name
-        runs = [run for run in whole_runs(self._records) if run.state == State.FINISHED]
-        if not all(is_in_empty(r.details, queried) and _may_be_result(r, queried) for r in runs):
+        runs = self._runs.whole.finished
+        if queried in runs.meanings.lists or not all(
+            is_in_empty(details, queried) and _may_be_result(point.config, details, queried)
+            for point, details in zip(runs.point, runs.details, strict=True)
+        ):
             return {}
         is_total = function is not None and function.function in TOTALS
         return {
-            run.number: 0.0 if is_total or is_counter(run, name.rpartition(".")[0]) else None
-            for run in runs
+            number: 0.0 if is_total or is_counter(details, name.rpartition(".")[0]) else None
+            for number, details in zip(runs.number.tolist(), runs.details, strict=True)
         }
 
 
-def _may_be_result(run: RunRecord, name: str) -> bool:
-    """Return whether a name is neither a formula, a setting nor a list, even if the whole result is empty."""
-    settings = (*run.config, *run.config.get("parameters", ()))
-    is_in_named = any(f"{name}.".startswith(f"{each}.") for each in run.details["empty"])
+def _may_be_result(config: Mapping[str, Any], details: Mapping[str, Any], name: str) -> bool:
+    """Return whether a name is neither a formula nor a setting, even if the whole result is empty."""
+    settings = (*config, *config.get("parameters", ()))
+    is_in_named = any(f"{name}.".startswith(f"{each}.") for each in details["empty"])
     is_free = is_in_named or name.partition(".")[0] not in settings
-    return is_free and bool(re.fullmatch(r"[\w.]+", name)) and name not in run.meanings.lists
+    return is_free and bool(re.fullmatch(r"[\w.]+", name))
 
 
 def _has_items(table: RunTables, kind: pa.DataType) -> bool:

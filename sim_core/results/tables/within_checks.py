@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records.record import RunRecord, records_where
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import OneAtATimeDesign, SampledDesign
 from quorumlab.sim_core.settings.within import SECTION, UNUSABLE
@@ -43,24 +41,24 @@ def expect_plain_sweep(config: ExperimentConfig) -> None:
         )
 
 
-def expect_rows(records: Sequence[RunRecord]) -> None:
+def expect_rows(runs: Runs) -> None:
     """Check that `within` has identified the rows of the runs, if it is set.
 
     Raises:
         ConfigurationError: It has not; see `rows.py`.
     """
-    for doubt in records[0].caveats.of_analysis if records else ():
+    for doubt in runs.warnings:
         if doubt.code == UNUSABLE:
             raise ConfigurationError(str(doubt).removeprefix(f"{SECTION}: "), key=SECTION)
 
 
-def expect_compared_rows(config: ExperimentConfig, records: Sequence[RunRecord]) -> None:
+def expect_compared_rows(config: ExperimentConfig, runs: Runs) -> None:
     """Check the slice and the baseline of a study with `within`, whose points only the runs show.
 
     Raises:
         UserError: One of them names a factor, a value or a point that does not exist.
     """
     comparison = config.comparison
-    if any(record.whole for record in records):
-        labels = dict.fromkeys(run.label for run in records_where(records, comparison.where))
-        expect_known("point", filter(None, [comparison.baseline]), [*labels], "comparison.baseline")
+    if runs.are_rows:
+        labels = list(runs.where(comparison.where).points)
+        expect_known("point", filter(None, [comparison.baseline]), labels, "comparison.baseline")

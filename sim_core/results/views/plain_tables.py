@@ -6,43 +6,50 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import asdict
-from functools import partial
-from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.results.columns import Column, Kind, named
 from quorumlab.sim_core.results.frame import ABSENT, Frame
-from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.results.views.batch_rows import Collections, column_of, n_steps, seed_name
+from quorumlab.sim_core.results.runs import Runs, objects, optional
+from quorumlab.sim_core.results.views.batch_rows import (
+    Collections,
+    Row,
+    column_of,
+    in_batch_order,
+    n_steps,
+    seed_name,
+)
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.points.derived import overlap
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.names import RESERVED, RESOURCES, stored_name
 
 
 @many_reads()
 def rows_frame(workspace: Path, results: ExperimentResults) -> pd.DataFrame:
     """Return a row for each finished run: the columns of `batch_run`, the part and other results."""
-    runs = sorted(results.records, key=attrgetter("replicate"))
-    finished = [run for run in runs if run.state == State.FINISHED]
-    if not finished:
+    runs, run_ids = in_batch_order(results.all_runs)
+    if not runs:
         return pd.DataFrame()
-    steps, last_rows = Collections(workspace, finished, "model").last()
-    frame = Frame(finished, last_rows)
-    numbers = {id(run): number for number, run in enumerate(runs)}
+    steps, last_rows = Collections(workspace, runs, "model").last()
+    frame = Frame(runs)
     inputs = [
-        Column(Kind.COUNTER, "RunId", lambda run: numbers[id(run)]),
-        Column(Kind.COUNTER, "iteration", attrgetter("replicate")),
-        Column(Kind.COUNTER, "Step", lambda run: steps.get(run.number, n_steps(run))),
+        Column(Kind.COUNTER, "RunId", objects(run_ids)),
+        Column(Kind.COUNTER, "iteration", runs.replicate),
+        Column(
+            Kind.COUNTER,
+            "Step",
+            objects(map(steps.get, runs.number.tolist(), n_steps(runs), strict=True)),
+        ),
         *_settings(frame),
     ]
-    outputs, others = _outputs(frame, results.reported.names)
+    outputs, others = _outputs(frame, _collected(runs, last_rows), results.reported.names)
     columns = [*inputs, *outputs, *frame.part, *others]
     return frame.select(_beside_namesakes(columns, inputs))
 
@@ -52,12 +59,13 @@ def means_frame(results: ExperimentResults) -> pd.DataFrame:
 
     The means of the outcomes that quorumlab has chosen, such as `max(ill)`, come last.
     """
-    frame = Frame(results.records)
-    examples = {run.label: run for run in results.records}
+    runs = results.all_runs
+    frame = Frame(runs)
+    examples = {label: row for row, label in enumerate(runs.label)}
     swept = [
-        factor._replace(read=partial(_of_point, factor.key))
+        factor._replace(values=objects(point.values.get(factor.key) for point in runs.point))
         for factor in frame.factors
-        if any(factor.key in run.point for run in examples.values())
+        if any(factor.key in point.values for point in runs.points.values())
     ]
     varied = [f"parameters.{factor.name}" for factor in frame.factors if factor.is_parameter]
     fixed = [column for column in frame.parameters if not overlap([column.key], varied)]
@@ -65,14 +73,14 @@ def means_frame(results: ExperimentResults) -> pd.DataFrame:
     usage = [means.pop(name) for name in RESOURCES if name in means]
     reported = [means.pop(name) for name in results.reported.names if name in means]
     chosen = [means[outcome.name] for outcome in results.meanings.outcomes if outcome.name in means]
-    columns = named([*swept, *reported, *fixed, *usage, *chosen, *frame.part], frame.records)
+    columns = named([*swept, *reported, *fixed, *usage, *chosen, *frame.part], runs)
 
     def of_points(column: Column) -> Any:
         if column.kind is Kind.RESULT:
             return pd.Series(
                 [point[column.key].mean for point in results.points], dtype=float
             ).to_numpy()
-        return [column.read(examples[key]) if key in examples else None for key in results.labels]
+        return [column.values[examples[key]] if key in examples else None for key in results.labels]
 
     # pandas cannot group by a name that both the index and a column have.
     index = pd.Index(results.labels, name=None if "label" in columns else "label")
@@ -89,14 +97,13 @@ def points_frame(results: ExperimentResults) -> pd.DataFrame:
     )
 
 
-def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
+def steps_with_plain_names(steps: pd.DataFrame, runs: Runs) -> pd.DataFrame:
     """Return a copy of the steps with columns for the factors by their plain names, and the part."""
-    frame = Frame(records)
-    added = frame.select([*frame.plain_factors(steps.columns), *frame.part], taken=steps.columns)
+    added = Frame(runs).plain_factors(steps.columns)
     if added.empty:
         return steps.copy()
-    runs = pd.MultiIndex.from_tuples([(run.label, run.replicate) for run in records])
-    rows = runs.get_indexer(pd.MultiIndex.from_frame(steps[["label", "replicate"]]))
+    keys = pd.MultiIndex.from_arrays([runs.label, runs.replicate])
+    rows = keys.get_indexer(pd.MultiIndex.from_frame(steps[["label", "replicate"]]))
     return pd.concat([steps, added.take(rows).set_axis(steps.index)], axis="columns")
 
 
@@ -104,18 +111,42 @@ def _settings(frame: Frame) -> list[Column]:
     """Return the parameters, the other factors and the seed, as `batch_run` has them."""
     columns = {column.name: column for column in frame.parameters}
     for factor in frame.factors:
-        read = partial(_first_present, factor, columns.get(factor.name, factor))
-        columns[factor.name] = factor._replace(read=read)
-    seeds = dict.fromkeys(map(seed_name, frame.records))
-    return [*columns.values(), *(Column(Kind.SEED, name, partial(_seed, name)) for name in seeds)]
+        pairs = zip(factor.values, columns.get(factor.name, factor).values, strict=True)
+        values = objects(given if varied is ABSENT else varied for varied, given in pairs)
+        columns[factor.name] = factor._replace(values=values)
+    names = objects(map(seed_name, frame.runs.point))
+    seeds = [
+        Column(Kind.SEED, name, np.where(names == name, frame.runs.model_seed, np.array(None)))
+        for name in dict.fromkeys(names)
+    ]
+    return [*columns.values(), *seeds]
 
 
-def _outputs(frame: Frame, reported: Collection[str]) -> tuple[list[Column], list[Column]]:
+def _collected(runs: Runs, last_rows: Mapping[int, Row]) -> list[Column]:
+    """Return the values that were collected last, or a run's result if a number was read again later."""
+    rows = [last_rows.get(number, {}) for number in runs.number.tolist()]
+
+    def cells(name: str) -> Iterator[Any]:
+        metric = stored_name(name)
+        results = optional(runs.values(metric))
+        for row, result, reported in zip(rows, results, runs.reported, strict=True):
+            value = row.get(name)
+            has_result = result is not None or (metric in reported and runs.has(metric))
+            is_replaced = has_result and isinstance(value, int | float | None) and value != result
+            yield result if is_replaced else value  # an integer or a boolean keeps its type
+
+    names = dict.fromkeys(name for row in last_rows.values() for name in row)
+    return [Column(Kind.COLLECTED, name, objects(cells(name))) for name in names]
+
+
+def _outputs(
+    frame: Frame, collected: list[Column], reported: Collection[str]
+) -> tuple[list[Column], list[Column]]:
     """Return the results that `batch_run` has, and the other results."""
-    if frame.collected:
-        prefixed = [stored_name(each.name) for each in frame.collected if each.name in RESERVED]
+    if collected:
+        prefixed = [stored_name(each.name) for each in collected if each.name in RESERVED]
         others = _results(frame, without={*RESOURCES, *frame.copies(), *prefixed})
-        return frame.collected, [*others, *frame.categories]
+        return collected, [*others, *frame.categories]
     metrics = [column for column in _results(frame) if column.key in reported]
     categories = [column for column in frame.categories if column.name not in reported]
     enums = [column for column in frame.categories if column.name in reported]
@@ -124,7 +155,7 @@ def _outputs(frame: Frame, reported: Collection[str]) -> tuple[list[Column], lis
 
 def _results(frame: Frame, without: Collection[str] = ()) -> list[Column]:
     return [
-        column._replace(name=column_of(column.key, frame.records))
+        column._replace(name=column_of(column.key, frame.runs))
         for column in frame.results
         if column.key not in without
     ]
@@ -139,16 +170,3 @@ def _beside_namesakes(columns: list[Column], inputs: list[Column]) -> list[Colum
         return names.index(column.name) if moves else len(names)
 
     return sorted(columns, key=place)
-
-
-def _first_present(factor: Column, parameter: Column, run: RunRecord) -> Any:
-    value = factor.read(run)
-    return parameter.read(run) if value is ABSENT else value
-
-
-def _of_point(key: str, run: RunRecord) -> Any:
-    return run.point.get(key)
-
-
-def _seed(name: str, run: RunRecord) -> int | None:
-    return run.model_seed if seed_name(run) == name else None

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
-from quorumlab.sim_core.results.columns import named
+from quorumlab.sim_core.results.columns import Kind, named
 from quorumlab.sim_core.results.frame import Frame
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.sim_core.text.escaping import csv_lines
 
@@ -15,10 +15,10 @@ AFTER_RESULTS = ("state", "error")
 ROWS_AT_ONCE = 5_000
 
 
-def results_csv(records: Sequence[RunRecord]) -> Iterator[str]:
+def results_csv(runs: Runs) -> Iterator[str]:
     """Yield the text of the file in pieces. The factors have their plain names."""
-    frame = Frame(records)
-    fields = {column.name: column for column in frame.fields}
+    frame = Frame(runs)
+    fields = frame.fields
     copies = frame.copies()
     results = [column for column in frame.results if column.key not in copies]
     in_order = [
@@ -31,9 +31,11 @@ def results_csv(records: Sequence[RunRecord]) -> Iterator[str]:
         *(column for column in results if column.key in RESOURCES),
         *(fields[name] for name in AFTER_RESULTS),
     ]
-    columns = named(in_order, records)
+    columns = named(in_order, runs)
     yield csv_lines({name: [] for name in columns})[0]
-    for first in range(0, len(records), ROWS_AT_ONCE):
-        runs = records[first : first + ROWS_AT_ONCE]
-        cells = {name: list(map(column.read, runs)) for name, column in columns.items()}
+    for first in range(0, len(runs), ROWS_AT_ONCE):
+        cells = {}
+        for name, column in columns.items():
+            values = column.values[first : first + ROWS_AT_ONCE]
+            cells[name] = optional(values) if column.kind is Kind.RESULT else values.tolist()
         yield "".join(csv_lines(cells)[1:])

@@ -291,13 +291,13 @@ class Threshold(NamedTuple):
         """Whether the result is 1 or 0, and not the metric's own value."""
         return self.operator not in (FILL, OBSERVED)
 
-    def evaluate(self, value: float | None) -> float | None:
-        """Return the value for a run, given that of its metric."""
+    def evaluate(self, values: Floats) -> Floats:
+        """Return the value of each run, given those of its metric. NaN stands for no value."""
         if self.operator == MISSING:
-            return float(value is None or not math.isfinite(value))
-        if value is None or math.isnan(value):
-            return self.number if self.operator == FILL else None
-        return float(OPERATORS[self.operator](value, self.number)) if self.is_event else value
+            return (~np.isfinite(values)).astype(np.float64)
+        if not self.is_event:
+            return np.where(np.isnan(values), self.number, values)
+        return np.where(np.isnan(values), np.nan, OPERATORS[self.operator](values, self.number))
 
 
 def parse_threshold(text: str) -> Threshold | None:

@@ -28,10 +28,11 @@ from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
+from quorumlab.sim_core.results.records.record import RunRecord, Stored
 from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.runs import Rows, Runs, positions
 from quorumlab.sim_core.results.series.steps import StepsOf
-from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, mlflow_keys
 from quorumlab.tasks.mlflow.contents.curves import (
@@ -74,7 +75,10 @@ class Content:
 
     name: str
     kind: Literal["experiment", "point", "replicate"]
-    records: Sequence[RunRecord]
+    all_runs: Runs
+    """The runs of the experiment. All contents share them, so they are pickled once."""
+    rows: slice | Rows | Sequence[int]
+    """The positions of this content's own `runs`."""
     params: Mapping[str, str]
     metrics: Mapping[str, float]
     tags: Mapping[str, str]
@@ -87,7 +91,7 @@ class Content:
     parent: str = ""
     """The subject of the parent run."""
     lacks_runs: bool = False
-    """Whether some replicates have not ended. A point's `records` omit those replicates."""
+    """Whether some replicates have not ended. A point's `runs` omit those replicates."""
     accepts_failures: bool = False
     """Whether the result is valid even if some runs have failed."""
     began_ms: int | None = None
@@ -97,6 +101,11 @@ class Content:
     """
 
     @property
+    def runs(self) -> Runs:
+        """The replicates that the MLflow run shows."""
+        return self.all_runs[self.rows]
+
+    @cached_property
     def subject(self) -> str:
         """An identifier of the thing that the run represents.
 
@@ -104,14 +113,15 @@ class Content:
         """
         if self.kind == "experiment":
             return self.kind
-        first = self.records[0]
-        row = f" {content_hash_in_parts([for_json(first.point)])[:12]}" if first.whole else ""
-        return f"{self.kind} {first.run_id[:24]}{row}"
+        first = self.runs[:1]
+        values = for_json(first.point[0].values)
+        row = f" {content_hash_in_parts([values])[:12]}" if first.are_rows else ""
+        return f"{self.kind} {first.run_id[0][:24]}{row}"
 
     @cached_property
     def digest(self) -> str:
         """A hash of the content, used to find a published run that is up to date."""
-        heads = ([r.run_id, r.state, r.horizon, r.stored.ledger_head] for r in self.records)
+        heads = ([r.run_id, r.state, r.horizon, r.stored.ledger_head] for r in self.runs.each())
         shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
         return content_hash_in_parts([heads, for_json(shown), CURVES_VERSION])
 
@@ -123,25 +133,23 @@ class Content:
         """
         if self.accepts_failures:
             return not self.lacks_runs
-        return not self.lacks_runs and all(r.state == State.FINISHED for r in self.records)
+        return not self.lacks_runs and bool(self.runs.is_finished.all())
 
     @cached_property
     def start_ms(self) -> int:
         """The start time, which MLflow shows in the column *Created*."""
-        return self.began_ms or _start_ms(self.records)
+        return self.began_ms or _start_ms(self.runs.stored)
 
     @property
     def end_ms(self) -> int:
         """An end time chosen so that MLflow's duration is the total wall time of the replicates."""
         return self.start_ms + math.ceil(
-            1e3 * sum(r.stored.wall_seconds for r in whole_runs(self.records))
+            1e3 * sum(stored.wall_seconds for stored in self.runs.whole.stored)
         )
 
 
-def _start_ms(records: Sequence[RunRecord]) -> int:
-    return round(
-        1e3 * min((r.stored.claimed_at for r in records if r.stored.claimed_at), default=0)
-    )
+def _start_ms(stored: Iterable[Stored]) -> int:
+    return round(1e3 * min((run.claimed_at for run in stored if run.claimed_at), default=0))
 
 
 def contents_of(
@@ -165,12 +173,15 @@ def contents_of(
     """
     results = outcome.results
     folder = workspace.experiment(experiment.name)
-    ended: dict[int, list[RunRecord]] = {}
-    for record in results.records:
-        if record.state in ENDED:
-            ended.setdefault(record.point_index, []).append(record)
-    incomplete = {r.point_index for r in results.records if r.state not in ENDED}
-    settings = settings_of({index: records[0] for index, records in ended.items()})
+    runs = results.all_runs
+    has_ended = runs.has_ended
+    ended_rows = np.flatnonzero(has_ended)
+    ended = {
+        index: ended_rows[places]
+        for index, places in positions(runs.point_index[ended_rows].tolist()).items()
+    }
+    incomplete = set(runs.point_index[~has_ended].tolist())
+    settings = settings_of(runs[[rows[0] for rows in ended.values()]])
     started = {STARTED: time.strftime("%b %d %Y %H:%M:%S", time.localtime(experiment.created_at))}
     params = {index: point_settings.params | started for index, point_settings in settings.items()}
     source_of = _sources(experiment, workspace.folder)
@@ -179,7 +190,8 @@ def contents_of(
         Content,
         name=experiment.name,
         kind="experiment",
-        records=results.records,
+        all_runs=runs,
+        rows=slice(None),
         metrics=conclusion.metrics,
         began_ms=round(1e3 * experiment.created_at),
         curves=partial(_with_system_metrics, _round_curves(outcome), folder),
@@ -188,41 +200,41 @@ def contents_of(
         accepts_failures=not conclusion.is_sample,
     )
     if not conclusion.is_sample:  # such an experiment has no means per point
-        fitted = _fitted_params(results.records[0])
+        fitted = _fitted_params(runs)
         tags = settings[0].tags | _source_tags(experiment, source_of({}))
         return [whole(params=params[0] | fitted, tags=tags)]
-    tables = _Tables(results.records)
-    rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
-    point_curves = _Curves(steps_of, results.records, rows, of_points=True)
+    tables = _Tables(runs)
+    n_values = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
+    point_curves = _Curves(steps_of, runs, n_values, of_points=True)
     keys_by_outcome = _outcome_keys(results)
     keys = keys_by_outcome | {
         name: key for name, key in _metric_keys(results).items() if name not in keys_by_outcome
     }
-    points = [
-        Content(
-            name=records[0].label,
+    points = []
+    for index, rows in ended.items():
+        label = runs.point[rows[0]].label
+        source = source_of(results.point_descriptions[index]["settings"])
+        point = Content(
+            name=label,
             kind="point",
-            records=records,
+            all_runs=runs,
+            rows=rows,
             params=params[index],
             metrics=flat_intervals(results.points[index], keys),
-            tags=settings[index].tags
-            | _source_tags(experiment, source_of(results.point_descriptions[index]["settings"])),
+            tags=settings[index].tags | _source_tags(experiment, source),
             parent=WHOLE,
-            curves=partial(point_curves.values, records[0].label, records),
-            texts=partial(tables.texts, records[0].label),
+            curves=partial(point_curves.values, label, _start_ms(runs.stored[rows])),
+            texts=partial(tables.texts, label),
             lacks_runs=index in incomplete,
-            note=with_error(own_parameters(params[index]), first_error(records)),
+            note=with_error(own_parameters(params[index]), first_error(runs[rows])),
         )
-        for index, records in ended.items()
-    ]
-    run_curves = _Curves(steps_of, results.records, rows, of_points=False)
+        points.append(point)
+    run_curves = _Curves(steps_of, runs, n_values, of_points=False)
     nested = [
-        _replicate_content(
-            point, run, keys, partial(run_curves.values, (run.label, run.run_id), [run])
-        )
-        for point in points
+        _replicate_content(point, row, run, keys, run_curves)
+        for point, rows in zip(points, ended.values(), strict=True)
         if replicates
-        for run in point.records
+        for row, run in zip(rows.tolist(), point.runs.each(), strict=True)
     ]
     tags = _common_items(point.tags for point in points)
     metrics = dict.fromkeys(keys_by_outcome.values(), math.nan)  # see `names.py` for the reason
@@ -238,7 +250,7 @@ def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
     """Return the MLflow key of each outcome, in the order in which the answer lists them."""
     meanings = results.meanings
     if not meanings.outcomes:
-        first = first_result(meanings.main(_metric_keys(results)), results.records[0])
+        first = first_result(meanings.main(_metric_keys(results)), results.all_runs.point[0])
         return outcome_keys(filter(None, [first]))
     answer_names = meanings.told(results.names)
     main = [name for name in answer_names if not getattr(meanings.outcome(name), "is_minor", False)]
@@ -250,24 +262,23 @@ def _is_finite(value: float | None) -> TypeGuard[float]:
     return value is not None and math.isfinite(value)
 
 
-def outline_of_point(first: RunRecord) -> Content:
-    """Return the content of a point that has no results yet, given the point's first run."""
-    params = settings_of({0: first})[0].params
+def outline_of_point(firsts: Runs, row: int) -> Content:
+    """Return the content of a point that has no results yet, given the position of its first run."""
+    [(params, _)] = settings_of(firsts[[row]]).values()
+    label = firsts.point[row].label
     note = own_parameters(params)
-    return Content(first.label, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
+    return Content(label, "point", firsts, [row], params, {}, {}, list, note=note, parent=WHOLE)
 
 
-def outline_of_whole(name: str, firsts: Sequence[RunRecord], *, is_sample: bool) -> Content:
+def outline_of_whole(name: str, firsts: Runs, *, is_sample: bool) -> Content:
     """Return the content of an experiment that has no results yet, given each point's first run."""
-    params = _common_items(
-        settings.params for settings in settings_of(dict(enumerate(firsts))).values()
-    )
-    params |= {} if is_sample else _fitted_params(firsts[0])
-    return Content(name, "experiment", firsts, params, {}, {}, list, note=UNFINISHED)
+    params = _common_items(settings.params for settings in settings_of(firsts).values())
+    params |= {} if is_sample else _fitted_params(firsts)
+    return Content(name, "experiment", firsts, slice(None), params, {}, {}, list, note=UNFINISHED)
 
 
-def _fitted_params(record: RunRecord) -> dict[str, str]:
-    return dict.fromkeys(_drawn_params(record), "fitted")
+def _fitted_params(runs: Runs) -> dict[str, str]:
+    return dict.fromkeys(_drawn_params(runs.drawn[0] or {}), "fitted")
 
 
 def _with_system_metrics(curves: list[Value], folder: Path) -> list[Value]:
@@ -275,7 +286,7 @@ def _with_system_metrics(curves: list[Value], folder: Path) -> list[Value]:
 
 
 def _round_curves(outcome: Outcome) -> list[Value]:
-    start = _start_ms(outcome.results.records)
+    start = _start_ms(outcome.results.all_runs.stored)
     return [
         (f"round/{name}", value, start + number, number)
         for number, metrics in enumerate(outcome.conclusion.metrics_by_round, 1)
@@ -285,30 +296,30 @@ def _round_curves(outcome: Outcome) -> list[Value]:
 
 
 def _replicate_content(
-    point: Content, record: RunRecord, keys: Mapping[str, str], curves: Callable[[], list[Value]]
+    point: Content, row: int, run: RunRecord, keys: Mapping[str, str], curves: _Curves
 ) -> Content:
-    results = record.metrics if record.state == State.FINISHED else {}
-    seed = {"seed": str(record.seed)} if record.seed_is_given else {}
+    results = run.metrics if run.state == State.FINISHED else {}
+    seed = {"seed": str(run.seed)} if run.point.has_given_seeds else {}
     return Content(
-        name=f"{point.name} / {record.replicate}",
+        name=f"{point.name} / {run.replicate}",
         kind="replicate",
-        records=[record],
+        all_runs=point.all_runs,
+        rows=[row],
         params={
             **point.params,
-            **_drawn_params(record),
+            **_drawn_params(run.drawn or {}),
             **seed,
-            "replicate": str(record.replicate),
+            "replicate": str(run.replicate),
         },
         metrics={key: value for m, key in keys.items() if _is_finite(value := results.get(m))},
-        tags={**point.tags, "quorumlab.run_key": record.run_id},
-        curves=curves,
+        tags={**point.tags, "quorumlab.run_key": run.run_id},
+        curves=partial(curves.values, (run.label, run.run_id), _start_ms([run.stored])),
         parent=point.subject,
-        note=with_error("", first_error([record])),
+        note=with_error("", first_error(point.all_runs[[row]])),
     )
 
 
-def _drawn_params(record: RunRecord) -> dict[str, str]:
-    drawn = record.drawn or {}
+def _drawn_params(drawn: Mapping[str, Any]) -> dict[str, str]:
     return {key: str(drawn[name]) for name, key in mlflow_keys(drawn).items()}
 
 
@@ -375,15 +386,15 @@ class _Tables:
     formatted in blocks, which serve one point after the other.
     """
 
-    def __init__(self, records: Sequence[RunRecord]) -> None:
-        self._records = records
+    def __init__(self, runs: Runs) -> None:
+        self._runs = runs
         self._block_number: int | None = None
         self._head = ""
         self._lines: list[str] = []
 
     @cached_property
     def _table(self) -> pd.DataFrame:
-        return Frame(self._records).table()
+        return Frame(self._runs).table()
 
     @cached_property
     def _rows(self) -> Mapping[Any, Any]:
@@ -419,22 +430,18 @@ class _Curves:
     """The curves of points or of single runs. All are read when the first curve is requested."""
 
     steps_of: StepsOf
-    records: Sequence[RunRecord]
+    runs: Runs
     rows: int
     of_points: bool
 
     @cached_property
     def _thinned(self) -> dict[Subject, list[Thinned]]:
-        if self.of_points:
-            finished = runs_of_whole_points(self.records)
-        else:
-            finished = [run for run in self.records if run.state == State.FINISHED]
+        finished = runs_of_whole_points(self.runs) if self.of_points else self.runs.finished
         return step_curves(self.steps_of, finished, self.rows, of_points=self.of_points)
 
-    def values(self, subject: Subject, runs: Sequence[RunRecord]) -> list[Value]:
-        start = _start_ms(runs)
+    def values(self, subject: Subject, start_ms: int) -> list[Value]:
         return [
             value
             for curves in self._thinned.get(subject, [])
-            for value in curves.values((start + curves.steps).tolist())
+            for value in curves.values((start_ms + curves.steps).tolist())
         ]

@@ -8,7 +8,7 @@ latest value up to it.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Samples
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.curves import (
     StepCurve,
@@ -77,7 +77,7 @@ class _Kept(NamedTuple):
 
 
 def step_curves(
-    steps_of: StepsOf, runs: Sequence[RunRecord], rows: int, *, of_points: bool
+    steps_of: StepsOf, runs: Runs, rows: int, *, of_points: bool
 ) -> dict[Subject, list[Thinned]]:
     """Return the mean and 95 % interval of the main series, for each point or for each run.
 
@@ -89,7 +89,7 @@ def step_curves(
         rows: A longer curve is thinned to about this many values.
         of_points: Whether to average the runs of each point.
     """
-    meanings = meanings_of(runs)
+    meanings = runs.meanings
     axes = axes_of(meanings)
 
     def over(axis: str | None, names: Collection[str]) -> list[str]:
@@ -110,12 +110,8 @@ def _curves_over_axis(
     aligned: AlignedRuns, rows: int, *, of_points: bool
 ) -> dict[Subject, list[Thinned]]:
     runs = aligned.records
-    meanings = meanings_of(runs)
-    subjects: Iterator[tuple[Subject, dict[str, StepCurve]]]
-    if of_points:
-        subjects = curves_of_points(aligned)
-    else:
-        subjects = (((run.label, run.run_id), own) for run, own in curves_of_runs(aligned))
+    meanings = runs.meanings
+    subjects = curves_of_points(aligned) if of_points else curves_of_runs(aligned)
     kept: dict[Subject, dict[str, _Kept]] = {}
     binary = set(aligned.names)  # as in a figure, all points have the same kind of interval
     for subject, curves in subjects:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from urllib.parse import quote
 
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import shortened, without_logins
@@ -47,9 +47,12 @@ def error_of_run(run_key: str, label: str, state: str, error: str) -> str:
     return "\n\n".join(for_markdown(shortened(without_logins(x.strip()), MAX_LINE)) for x in lines)
 
 
-def first_error(records: Sequence[RunRecord]) -> str:
+def first_error(runs: Runs) -> str:
     """Return `error_of_run` for the first run that has an error, or an empty string."""
-    return next((error_of_run(r.run_id, r.label, r.state, r.error) for r in records if r.error), "")
+    for row, error in enumerate(runs.error):
+        if error:
+            return error_of_run(runs.run_id[row], runs.point[row].label, runs.state[row], error)
+    return ""
 
 
 def with_error(note: str, error: str) -> str:
@@ -70,16 +73,20 @@ def describe_experiment(outcome: Outcome, pages: Mapping[str, str] | None = None
     comparison = outcome.comparison
     verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
     text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
-    if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.results.records):
+    runs = outcome.results.all_runs
+    lengths = zip(runs.detail(LENGTH), runs.horizon.tolist(), strict=True)
+    if any(length not in (None, horizon) for length, horizon in lengths):
         text += " In curves, runs that stopped early keep their final value."
-    is_long = any(max(r.steps, r.stored.ledger_rows) > FEWER_ROWS for r in outcome.results.records)
+    is_long = (runs.steps > FEWER_ROWS).any() or any(
+        stored.ledger_rows > FEWER_ROWS for stored in runs.stored
+    )
     if is_long and outcome.conclusion.is_sample:
         text += f" {THINNED}"
     figure = outcome.figure
     address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
     parts = [
         " · ".join(f"[{title}]({address})" for title, address in (pages or {}).items()),
-        first_error(outcome.results.records),
+        first_error(runs),
         findings_in_markdown(outcome.conclusion, "**{}**", address),
         *map(for_markdown, outcome.missing_figures),
         text,

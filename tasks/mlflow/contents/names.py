@@ -30,7 +30,8 @@ from quorumlab.sim_core.ledger.earlier.releases import with_release
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import PointFacts
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.points.slices import PART
 from quorumlab.sim_core.settings.metrics.expressions import (
@@ -69,16 +70,18 @@ class Settings(NamedTuple):
     tags: dict[str, str]
 
 
-def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
-    """Return the settings of each point, given one of its runs. Model parameters come first."""
+def settings_of(firsts: Runs) -> dict[int, Settings]:
+    """Return the settings of each point by its index, given one of its runs. Model parameters come first."""
     values = {
-        index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
-        | {key: value for key, value in run.point.items() if _is_swept(key, run)}
-        | ({"simulation.steps": None} if run.horizon == OPEN else {})
-        | dict.fromkeys(run.drawn or (), "drawn")
-        | ({"seed": "given"} if run.seed_is_given else {})
-        | ({PART: run.origin.part} if run.origin.parts else {})
-        for index, run in runs.items()
+        point: flatten({**point.config, "seed": seed, "simulation.steps": horizon})
+        | {key: value for key, value in point.values.items() if _is_swept(key, point)}
+        | ({"simulation.steps": None} if horizon == OPEN else {})
+        | dict.fromkeys(drawn or (), "drawn")
+        | ({"seed": "given"} if point.has_given_seeds else {})
+        | ({PART: point.origin.part} if point.origin.parts else {})
+        for point, seed, horizon, drawn in zip(
+            firsts.point, firsts.seed, firsts.horizon.tolist(), firsts.drawn, strict=True
+        )
     }
     keys = mlflow_keys(
         name
@@ -87,14 +90,14 @@ def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
         if name.startswith(OWN) or _as_text(value) not in UNSET
     )
     return {
-        index: _to_params_and_tags(point_values, keys, runs[index])
-        for index, point_values in values.items()
+        point.index: _to_params_and_tags(point_values, keys, point)
+        for point, point_values in values.items()
     }
 
 
-def _is_swept(key: str, run: RunRecord) -> bool:
+def _is_swept(key: str, point: PointFacts) -> bool:
     """Return whether the study sweeps a key. It may be a variable, or an item of a list."""
-    coordinates = run.origin.coordinates
+    coordinates = point.origin.coordinates
     return coordinates is not None and key in coordinates.swept | coordinates.variables
 
 
@@ -103,13 +106,13 @@ def _as_text(value: object) -> str:
 
 
 def _to_params_and_tags(
-    values: Mapping[str, Any], keys: Mapping[str, str], run: RunRecord
+    values: Mapping[str, Any], keys: Mapping[str, str], point: PointFacts
 ) -> Settings:
-    noted = Project.of(stored_model(run.config["model"])).noted_keys
+    noted = Project.of(stored_model(point.config["model"])).noted_keys
     settings = Settings({}, {})
     for name in sorted(filter(keys.__contains__, values), key=lambda n: not n.startswith(OWN)):
         text = _as_text(values[name])
-        is_noted = name.partition(".")[0] in noted and name not in run.point
+        is_noted = name.partition(".")[0] in noted and name not in point.values
         # A parameter's value may look like a hash.
         if (is_noted or HASH.fullmatch(text)) and not name.startswith(OWN):
             settings.tags[TAG + keys[name]] = text
@@ -151,12 +154,12 @@ def published_results(metrics: Mapping[str, float]) -> dict[str, float]:
     return results
 
 
-def first_result(metrics: Iterable[str], run: RunRecord) -> str | None:
-    """Return the first metric whose name is not also the name of a parameter of `run`.
+def first_result(metrics: Iterable[str], point: PointFacts) -> str | None:
+    """Return the first metric whose name is not also the name of a parameter of `point`.
 
     If there is no such metric, return the first metric.
     """
-    parameters = run.config.get("parameters", {})
+    parameters = point.config.get("parameters", {})
     return min(metrics, key=lambda name: name in parameters, default=None)
 
 

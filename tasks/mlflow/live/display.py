@@ -118,7 +118,7 @@ class Display:
                 for index, values in due.items():
                     self._send(client, place, index, values)
                 if new:
-                    run_ids = {tally.points[k].first.label: self._runs[k].run_id for k in new}
+                    run_ids = {tally.points[k].label: self._runs[k].run_id for k in new}
                     show_names(client, self._listed_names, run_ids)
         except ServiceUnavailable:
             self._place = None  # a response may have been lost, or a user deleted a run
@@ -126,7 +126,7 @@ class Display:
 
     @cached_property
     def _listed_names(self) -> dict[str, str]:
-        return listed_names([point.first for point in self._tally.points.values()])
+        return listed_names(self._tally.firsts)
 
     def _point_metrics(self, index: int, keys: Mapping[str, str]) -> dict[str, float]:
         """Return the metrics of a point, or an empty dict if none of its runs has ended.
@@ -137,7 +137,9 @@ class Display:
         point = self._tally.points[index]
         if not any(point.states[state] for state in ENDED):
             return {}
-        return {key: point.mean(name) for name, key in keys.items()} | counts(point.states)
+        return {key: self._tally.mean(point, name) for name, key in keys.items()} | counts(
+            point.states
+        )
 
     def _next_points(self) -> list[int]:
         """Return the points to send: those with a new error or results, then unsent points."""
@@ -172,9 +174,8 @@ class Display:
     def _outline(self, index: int) -> Content:
         tally = self._tally
         if index != WHOLE:
-            return outline_of_point(tally.points[index].first)
-        firsts = [point.first for point in tally.points.values()]
-        return outline_of_whole(tally.name, firsts, is_sample=tally.has_means)
+            return outline_of_point(tally.firsts, tally.points[index].row)
+        return outline_of_whole(tally.name, tally.firsts, is_sample=tally.has_means)
 
     def _send(
         self, client: MlflowClient, place: _Place, index: int, values: Mapping[str, float]

@@ -7,15 +7,16 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
+import numpy as np
+
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.results.means.survivors import LOST
-from quorumlab.sim_core.results.records.record import RunRecord, whole_runs
 from quorumlab.sim_core.results.records.units import UNITS, common_units
-from quorumlab.sim_core.results.stored_runs import run_records
+from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.results.stored_runs import read_runs
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, from_json
@@ -27,7 +28,9 @@ from quorumlab.tasks.mlflow.contents.names import first_result
 class PointTally:
     """The running counts and means of a point."""
 
-    first: RunRecord
+    label: str
+    row: int
+    """The position of the point's first run in `Tally.firsts`."""
     states: Counter[str] = field(default_factory=Counter)
     means: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
     n_values: Counter[str] = field(default_factory=Counter)
@@ -36,19 +39,10 @@ class PointTally:
     error: str = ""
     """The error of the point's first failed run, in Markdown."""
 
-    def add(self, record: RunRecord) -> None:
-        """Add a finished run to the means."""
-        for name, value in record.metrics.items():
-            if value is not None and not math.isnan(value):
-                self.n_values[name] += 1
-                self.means[name] += (value - self.means[name]) / self.n_values[name]
-
-    def mean(self, name: str) -> float:
-        """Return the mean so far, or NaN if it is infinite or there is none (`survivors.py`)."""
-        mean = self.means.get(name, math.nan)
-        n_ended = sum(self.states[state] for state in (State.FINISHED, *LOST))
-        is_whole = self.n_values[name] == n_ended or self.first.meanings.skips_missing(name)
-        return mean if is_whole and math.isfinite(mean) else math.nan
+    def add(self, name: str, value: float) -> None:
+        """Add the value of a finished run to a mean."""
+        self.n_values[name] += 1
+        self.means[name] += (value - self.means[name]) / self.n_values[name]
 
 
 class Tally:
@@ -60,6 +54,8 @@ class Tally:
         self.name = name
         self.has_means = has_means
         self.points: dict[int, PointTally] = {}
+        self.firsts = Runs.of(())
+        """The first run of each point, which has its settings."""
         self.states = Counter[str]()
         self._state_of: dict[str, str] = {}
         self._unread: dict[str, None] = {}
@@ -92,28 +88,48 @@ class Tally:
         """Add one chunk of runs to the tally. Reading in chunks limits memory use."""
         rows = self.ledger.runs_of(self.name, keys=keys)
         firsts = {row.point: row for row in reversed(rows) if row.point not in self.points}
-        needed = [row for row in rows if self._is_in_mean(row) or firsts.get(row.point) is row]
-        for row, record in zip(needed, self._records(needed), strict=True):
-            if row.point not in self.points:
-                self.points[row.point] = PointTally(record)
-            if self._is_in_mean(row):
-                self.points[row.point].add(record)
-                self._metrics |= dict.fromkeys(record.metrics)
-                self._meanings = record.meanings
+        runs = self._runs(
+            [
+                row
+                for row in rows
+                if (self.has_means and row.state == State.FINISHED) or firsts.get(row.point) is row
+            ]
+        )
+        if firsts:
+            self._add_points(runs[np.isin(runs.number, [row.id for row in firsts.values()])])
+        if self.has_means and runs.finished:
+            self._add_values(runs.finished)
         for row in rows:
             self._count(row)
         self._ended.update(row.point for row in rows if row.state in ENDED)
 
+    def _add_points(self, firsts: Runs) -> None:
+        for row, point in enumerate(firsts.point, len(self.firsts)):
+            self.points[point.index] = PointTally(point.label, row)
+        self.firsts = Runs.joined([self.firsts, firsts]).with_meanings(firsts.meanings)
+
+    def _add_values(self, finished: Runs) -> None:
+        self._metrics |= dict.fromkeys(finished.names)
+        self._meanings = finished.meanings
+        points = [self.points[point.index] for point in finished.point]
+        for name, values in finished.metrics.items():
+            for point, value in zip(points, values.tolist(), strict=True):
+                if not math.isnan(value):
+                    point.add(name, value)
+
+    def mean(self, point: PointTally, name: str) -> float:
+        """Return a point's mean so far, or NaN if it is infinite or there is none (`survivors.py`)."""
+        mean = point.means.get(name, math.nan)
+        n_ended = sum(point.states[state] for state in ENDED)
+        is_whole = point.n_values[name] == n_ended or self._meanings.skips_missing(name)
+        return mean if is_whole and math.isfinite(mean) else math.nan
+
     def first_metric(self) -> str | None:
         """Return the metric whose mean the live runs show, or None until a run has finished."""
-        # Records have the length metric only if they are read together with a run that stopped
-        # early.
+        # Runs have the length metric only if they are read together with one that stopped early.
         named = tuple(name for name in self._meanings.named if name != LENGTH)
         main = replace(self._meanings, named=named).main(self._metrics)
-        return first_result(main, next(iter(self.points.values())).first)
-
-    def _is_in_mean(self, row: RunRow) -> bool:
-        return self.has_means and row.state == State.FINISHED
+        return first_result(main, self.firsts.point[0])
 
     def _count(self, row: RunRow) -> None:
         point = self.points[row.point]
@@ -123,13 +139,13 @@ class Tally:
             if previous_state is not None:
                 states[previous_state] -= 1
         if row.error and not point.error:
-            point.error = error_of_run(row.run_key, point.first.label, row.state, row.error)
+            point.error = error_of_run(row.run_key, point.label, row.state, row.error)
         point.is_published &= row.published and row.has_result
         self._state_of[row.run_key] = row.state
 
-    def _records(self, rows: Sequence[RunRow]) -> Sequence[RunRecord]:
+    def _runs(self, rows: Sequence[RunRow]) -> Runs:
         if not rows:
-            return []
+            return Runs.of(())
         experiment = self._experiment
         if experiment is None or any(row.point >= len(experiment.points) for row in rows):
             experiment = find_experiment(self.ledger, self.name)
@@ -138,7 +154,7 @@ class Tally:
             if row.has_result:
                 self._with_units.setdefault(repr(row.details.get(UNITS)), row)
         declared = from_json(experiment.metrics or {})
-        records = run_records(
+        return read_runs(
             self.ledger,
             self.name,
             [point["label"] for point in experiment.points],
@@ -146,5 +162,4 @@ class Tally:
             units=common_units([*self._with_units.values(), *rows], declared),
             with_series=False,
             rows=rows,
-        )
-        return whole_runs(records)
+        ).whole

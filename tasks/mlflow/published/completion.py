@@ -131,7 +131,7 @@ def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]
     MLflow cannot delete a metric, and its tables show the last value. That value must not be a mean
     that covers only some of the runs, or that includes quarantined runs.
     """
-    final = {**counts(Counter(record.state for record in content.records)), **content.metrics}
+    final = {**counts(Counter(content.runs.state)), **content.metrics}
     now = round(1e3 * time.time())
     step = (now - run.info.start_time) // 1_000
     return [

@@ -8,11 +8,11 @@ input, such as `delivery_interval 5, reorder_threshold 2`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.text.messages import shortened
 
 if TYPE_CHECKING:
@@ -29,9 +29,9 @@ DIGEST = "point"
 """Tells these inputs from the data sets that users have logged."""
 
 
-def listed_names(runs: Sequence[RunRecord]) -> dict[str, str]:
+def listed_names(runs: Runs) -> dict[str, str]:
     """Return the names of the inputs by label. The result is empty if the labels themselves will do."""
-    labels = {run.label for run in runs}
+    labels = runs.points
     if len(labels) > MAX_POINTS or len({label[:SHOWN] for label in labels}) == len(labels):
         return {}
     words = Names.of(runs)

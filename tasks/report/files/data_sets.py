@@ -17,7 +17,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.tables.joined import JOINED, write_joined
 from quorumlab.sim_core.results.tables.run_tables import (
     LEAST_ROWS,
@@ -29,7 +29,6 @@ from quorumlab.sim_core.results.tables.run_tables import (
 from quorumlab.sim_core.runs.files.small_files import MAX_BYTES, many_reads
 from quorumlab.sim_core.runs.records.arrow import as_parquet
 from quorumlab.sim_core.runs.records.stored import TABLES, table_file
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import link_whole, write_whole, writing_whole
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.tasks.report.files.result_folder import ResultFolder
@@ -43,7 +42,7 @@ MAX_ROWS = 250_000
 
 
 def write_data_sets(
-    workspace: Path, folder: Path, records: Sequence[RunRecord], warn: Callable[[str], None]
+    workspace: Path, folder: Path, runs: Runs, warn: Callable[[str], None]
 ) -> list[Path]:
     """Write `tables/NAME/label=POINT/KEY=VALUE/REPLICATE.parquet`, and return the files.
 
@@ -54,17 +53,17 @@ def write_data_sets(
     Args:
         workspace: The workspace folder.
         folder: The experiment's folder.
-        records: The experiment's runs.
+        runs: The experiment's runs.
         warn: Called with each warning for the user.
     """
-    names = table_names(r for r in records if r.state == State.FINISHED)
+    names = table_names(runs)
     data_sets = {name: f"{TABLES}/{for_file(name, names)}" for name in names}
     results = ResultFolder(folder)
     files = list[Path]()
     results.keep_data_sets(data_sets.values(), warn)
     joinable = list[tuple[RunTables, Sequence[Part], str]]()
     for name, data_set in data_sets.items():
-        tables = RunTables(workspace, records, name)
+        tables = RunTables(workspace, runs, name)
         with results.new_data_set(data_set, warn) as new:
             written = _write_data_set(tables, new)
         files += [folder / data_set / file for file in written]
@@ -132,7 +131,7 @@ def _folders_of_points(tables: RunTables) -> dict[str, Path]:
 
     The path consists of the point's label, and of those settings that are defined in every point.
     """
-    points = {part.run.label: part.run.point for part in tables.parts}
+    points = {label: point.values for label, point in tables.runs.points.items()}
 
     def is_usable(key: str) -> bool:
         values = [point.get(key) for point in points.values()]
@@ -156,16 +155,16 @@ def _folders_of_points(tables: RunTables) -> dict[str, Path]:
     }
 
 
-def export_tables(workspace: Path, target: Path, records: Sequence[RunRecord]) -> None:
+def export_tables(workspace: Path, target: Path, runs: Runs) -> None:
     """Write `tables/NAME.parquet` with the columns of `Results.table`.
 
     Short runs share a row group, since the writer keeps the description of each group in memory.
     """
-    names = table_names(r for r in records if r.state == State.FINISHED)
+    names = table_names(runs)
     for name in names:
-        tables = RunTables(workspace, records, name)
-        runs = pa.Table.from_pandas(tables.of_runs, preserve_index=False)
-        schema = pa.schema([*runs.schema, *list(tables.schema)[1:]])
+        tables = RunTables(workspace, runs, name)
+        of_runs = pa.Table.from_pandas(tables.of_runs, preserve_index=False)
+        schema = pa.schema([*of_runs.schema, *list(tables.schema)[1:]])
         with (
             writing_whole(target / table_file(name, names)) as file,
             pq.ParquetWriter(file, schema, compression="zstd") as writer,
@@ -174,6 +173,6 @@ def export_tables(workspace: Path, target: Path, records: Sequence[RunRecord]) -
             for parts in in_batches(tables.parts):
                 group = list(map(tables.read, parts))
                 numbers = np.repeat(range(first, first + len(parts)), list(map(len, group)))
-                columns = [*runs.take(numbers).columns, *pa.concat_tables(group).columns[1:]]
+                columns = [*of_runs.take(numbers).columns, *pa.concat_tables(group).columns[1:]]
                 writer.write_table(pa.Table.from_arrays(columns, schema=schema))
                 first += len(parts)

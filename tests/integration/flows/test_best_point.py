@@ -26,7 +26,7 @@ def model(monkeypatch):
 @pytest.mark.nightly
 def test_replicates_go_to_the_points_that_can_win_also_after_an_interruption(tmp_path, monkeypatch):
     outcome = run_inline(tmp_path, *POINTS, UNTIL)
-    counts = Counter(record.label for record in outcome.results.records)
+    counts = Counter(outcome.results.all_runs.label)
     assert counts["x9"] == 10 < counts["x3"] == max(counts.values())
     summary = json.loads((tmp_path / "experiments/e/summary.json").read_text())
     assert summary["best"] == {"wait": ["x3"]}

@@ -112,7 +112,7 @@ def run_takes_too_long(scene: Scene) -> str:
     outcome = scene.run("limits.max_seconds=1e-6").outcome
     assert outcome is not None
     assert outcome.state == "failed"
-    return outcome.results.records[0].error or ""
+    return outcome.results.all_runs.error[0] or ""
 
 
 @causes(RunTooLarge)
@@ -228,7 +228,7 @@ def metric_was_changed(scene: Scene) -> str:
     assert sound is not None
     with closing(sqlite3.connect(scene.file)) as database, database:
         database.execute("UPDATE metrics SET tp = tp + 1 WHERE step = 3")
-    rechain(scene.file, sound.results.records[0].run_id)
+    rechain(scene.file, sound.results.all_runs.run_id[0])
     for mode, expected in (("warn", ("finished", 0)), ("strict", ("failed", 1))):
         outcome = scene.run(f"validation.mode={mode}").outcome
         assert outcome is not None

@@ -50,7 +50,7 @@ def test_first_run_ends_with_verdicts(first_run):
 def test_five_voters_save_messages_and_block_innocent_traffic(
     findings: Any, metric: str, verdict: Verdict
 ) -> None:
-    report = compare(findings.records, findings.labels, Question(metrics=(metric,)))
+    report = compare(findings.all_runs, findings.labels, Question(metrics=(metric,)))
     (found,) = report.verdicts.comparisons
     assert (found.baseline, found.found.n, found.verdict) == ("fifty-vote", 20, verdict)
 
@@ -69,8 +69,8 @@ def test_points_share_their_traffic(findings: Any) -> None:
 @pytest.mark.parametrize("label", ["fifty-vote", "five-vote"])
 def test_equal_halves_of_a_point_differ_in_at_most_5_percent(findings: Any, label: str) -> None:
     """An A/A test: all 126 ways to divide ten replicates."""
-    own = [run for run in findings.records if run.label == label]
-    runs = {run.pairing: run.metrics for run in own[:10]}
+    own = findings.all_runs.by_point[label][:10]
+    runs = {key: run.metrics for key, run in zip(own.pairing, own.each(), strict=True)}
     first, *others = runs
     halves = [{first, *some} for some in combinations(others, 4)]
     alarms = sum(any(p is not None and p < 0.05 for p in p_values(runs, half)) for half in halves)

@@ -9,6 +9,7 @@ import pytest
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import NOT_COMPARED
 from quorumlab.sim_core.answers.tables import ReportTable, TableColumn
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.text.latex import ACCENTS, SIGNS
 from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData
@@ -29,7 +30,9 @@ TEXTS = [
 def test_paper_compiles(tmp_path):
     tables = [ReportTable(text, [TableColumn(text, [text] * 2)] * 2) for text in TEXTS]
     methods = Methods(" ".join(TEXTS), [*REFERENCES.values(), "[x"])
-    subject = ReportData("t", [], [], [], Findings(NOT_COMPARED, tables=lambda _: tables), methods)
+    subject = ReportData(
+        "t", [], [], Runs.of(()), Findings(NOT_COMPARED, tables=lambda _: tables), methods
+    )
     write_paper(subject, "a\nb", tmp_path)
     main = r"\documentclass{article}\begin{document}\input{methods}\input{tables}\end{document}"
     (tmp_path / "main.tex").write_text(main)

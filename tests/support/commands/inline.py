@@ -8,7 +8,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout, suppress
-from dataclasses import asdict, fields
+from dataclasses import asdict
 from io import StringIO
 from pathlib import Path
 from types import SimpleNamespace
@@ -96,19 +96,25 @@ def run_inline(
 
 
 def runs_with_work(outcome: Outcome) -> list[SimpleNamespace]:
-    """Return the fields of each run's record, together with those of the command's work on it."""
-    return [
-        SimpleNamespace(
-            **{each.name: getattr(record, each.name) for each in fields(record)},
-            **asdict(outcome.effort.on(record.run_id)),
+    """Return the fields of each run's record, together with those of the command's work on it.
+
+    As in summary.json, the `details` have the model's warnings as sentences.
+    """
+    runs = []
+    for record in outcome.results.all_runs.each():
+        run = SimpleNamespace(
+            **record._asdict(), **asdict(outcome.effort.on(record.run_id)), label=record.label
         )
-        for record in outcome.results.records
-    ]
+        run.metrics = dict(record.metrics)
+        if record.model_warnings:
+            run.details = record.details | {"warnings": list(map(str, record.model_warnings))}
+        runs.append(run)
+    return runs
 
 
 def heads(outcome: Outcome) -> dict[str, str]:
     """Return the ledger head of each run, by run key."""
-    return {record.run_id: record.stored.ledger_head for record in outcome.results.records}
+    return {record.run_id: record.stored.ledger_head for record in outcome.results.all_runs.each()}
 
 
 def ledger_rows(workspace: Path) -> dict[str, list[Any]]:

@@ -36,9 +36,9 @@ def run(model, *overrides, listener: OutcomeListener | None = None):
 def results(model, *overrides):
     """Return the `result` of each run, and how many runs were reused."""
     outcome = run(model, *overrides)
-    records = outcome.results.records
-    assert outcome.state == "finished", records[0].error
-    return [record.metrics["result"] for record in records], outcome.counts["reused"]
+    runs = outcome.results.all_runs
+    assert outcome.state == "finished", runs.error[0]
+    return [record.metrics["result"] for record in runs.each()], outcome.counts["reused"]
 
 
 def command(model, *overrides):

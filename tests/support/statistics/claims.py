@@ -28,6 +28,7 @@ import numpy as np
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.inference.sweeps.ranges import Range
 from quorumlab.sim_core.inference.sweeps.slices import description_of
+from quorumlab.sim_core.results.runs import Runs
 from tests.support.statistics.sweeps import grid, report_of, runs_of
 
 SLACK = 0.1
@@ -55,7 +56,7 @@ class Surface:
     levels: dict
     truth: np.ndarray
     """An axis for each factor, in the order of `levels`."""
-    runs: list
+    runs: Runs
     is_run: np.ndarray
     noise: np.ndarray
     """The standard deviation of a run at each point."""
@@ -205,7 +206,7 @@ def faults_of_report(surface, report):
     false = [fault for claim in claims for fault in _faults_of(surface, claim)]
     if found.extreme is not None:
         sign = 1 if found.extreme.shape == "peaks" else -1
-        point = surface.runs[0].config["parameters"] | found.extreme.settings
+        point = surface.runs.point[0].config["parameters"] | found.extreme.settings
         scores = sign * surface.judged(surface.truth)
         place = tuple(own.index(point[name]) for name, own in surface.levels.items())
         if scores[surface.is_run].max() - scores[place] > SLACK * np.ptp(scores[surface.is_run]):

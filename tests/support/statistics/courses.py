@@ -4,11 +4,11 @@ python -m tests.support.statistics.courses 400
 """
 
 import sys
-from dataclasses import replace
 
 import numpy as np
 from scipy import signal
 
+from tests.support.statistics.run_records import with_changes
 from tests.support.statistics.sweeps import chosen, grid, report_of, runs_of
 
 STEPS, LEVELS = 200, [1, 2, 3, 4]
@@ -50,7 +50,7 @@ def runs_with_series(model, points, *, horizon=STEPS, **options):
         return {name: values[-1] for name, values in series[-1].items()}
 
     runs = runs_of(last_values, points, **options)
-    return chosen([replace(run, horizon=horizon, steps=horizon) for run in runs], series)
+    return chosen(with_changes(runs, horizon=horizon, steps=horizon), series)
 
 
 def rate(name, n_trials, *, has_effect, shares_seeds=True):

@@ -11,7 +11,7 @@ from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.methods.until.stopping import is_narrow
 from quorumlab.sim_core.results.means.intervals import interval
 from quorumlab.sim_core.settings.design import UntilConfig
-from tests.support.statistics.run_records import records
+from tests.support.statistics.run_records import as_runs, records
 
 TRIALS = 1_000
 
@@ -114,7 +114,7 @@ def false_share(case, n, trials=400):
         shared = rng.random(n)
         point, base = (draw(rng, shared) for draw in (EQUAL | UNEQUAL)[case])
         runs = records("a", x=base) + records("b", seed=2 if "unpaired" in case else 1, x=point)
-        (c,) = compare(runs, "ab", Question()).verdicts.comparisons
+        (c,) = compare(as_runs(runs), "ab", Question()).verdicts.comparisons
         is_same = c.verdict in (Verdict.EQUAL, Verdict.NO_DIFFERENCE)
         n_false += c.is_finding if case in EQUAL else is_same
     return n_false / trials
@@ -146,7 +146,7 @@ def ranking_of(values):
     """Return the ranking of points "0", "1" and so on with a row of values each. Lower is better."""
     labels = [str(k) for k in range(len(values))]
     runs = [run for label, x in zip(labels, values, strict=True) for run in records(label, x=x)]
-    return compare(runs, labels, Question(metrics=("x:lower",))).rankings[0]
+    return compare(as_runs(runs), labels, Question(metrics=("x:lower",))).rankings[0]
 
 
 def rare_losses(n=30, trials=400):

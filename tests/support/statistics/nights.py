@@ -23,8 +23,7 @@ from quorumlab.sim_core.inference.changes.references import (
 )
 from quorumlab.sim_core.inference.changes.regression import Older, compare_versions
 from quorumlab.sim_core.inference.question import Question
-from quorumlab.sim_core.results.records.record import RunRecord
-from tests.support.statistics.run_records import records
+from tests.support.statistics.run_records import Row, as_runs, records
 
 
 class Judged(NamedTuple):
@@ -37,13 +36,14 @@ class Judged(NamedTuple):
     """The earlier nights that stay a reference, by `METRIC of POINT`."""
 
 
-def judged(nights: Sequence[Sequence[RunRecord]], question: Question) -> Iterator[Judged]:
+def judged(rows: Sequence[Sequence[Row]], question: Question) -> Iterator[Judged]:
     """Yield the verdict on each night but the first. Nights are named by their numbers."""
+    nights = list(map(as_runs, rows))
     last, held = 0, list[Held]()
     for number, runs in enumerate(nights[1:], 1):
         older: dict[str, dict[str, Older]] = {}
         for each in held:
-            own = [run for run in nights[int(each.night)] if run.label == each.point_there]
+            own = nights[int(each.night)].of_points([each.point_there])
             older.setdefault(each.point, {})[each.metric] = Older(each.night, own)
         found = compare_versions(nights[last], runs, question, older=older)
         if not found.has_worsened:

@@ -5,7 +5,6 @@ python -m tests.support.statistics.sweeps 1000
 
 import sys
 from collections import Counter
-from dataclasses import replace
 from itertools import product
 
 import numpy as np
@@ -16,7 +15,7 @@ from quorumlab.sim_core.results.outcomes.choice import with_outcomes
 from quorumlab.sim_core.results.records.courses import course_of
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, record
 
 A, B = np.meshgrid(np.linspace(0, 1, 6), np.linspace(0, 1, 6), indexing="ij")
 WITHOUT_EFFECT = {
@@ -51,32 +50,33 @@ def runs_of(model, points, replicates=5, *, shares_seeds=True):
             metrics = {} if found is None else found if isinstance(found, dict) else {"y": found}
             state, seed = "finished" if metrics else "failed", 1 if shares_seeds else index
             runs.append(record(label, replicate, metrics, state=state, seed=seed, **known))
-    return runs
+    return as_runs(runs)
 
 
 def labels_of(runs):
-    return list(dict.fromkeys(run.label for run in runs))
+    return list(as_runs(runs).points)
 
 
 def chosen(runs, series=None):
     """Return runs with their outcomes. `series` has the steps of each run, by metric."""
     series = series or [{}] * len(runs)
-    pairs = list(zip(runs, series, strict=True))
-    runs = [replace(r, courses={k: course_of(v) for k, v in own.items()}) for r, own in pairs]
+    courses = [{name: course_of(values) for name, values in own.items()} for own in series]
+    runs = as_runs(runs).with_columns(courses=courses)
 
     def evaluate(names):
-        found = {name: each for name in names if (each := parse_expression(name))}
-        return [
-            {n: each.evaluate(own[each.series], horizon=run.horizon) for n, each in found.items()}
-            for run, own in pairs
-        ]
+        return {
+            name: np.array([each.evaluate(own[each.series]) for own in series], float)
+            for name in names
+            if (each := parse_expression(name))
+        }
 
     return with_outcomes(runs, evaluate)
 
 
 def report_of(runs, **question):
+    runs = as_runs(runs)
     asked = Question(**{"with_verdicts": False} | question)
-    if asked.leaves_outcomes_open and not runs[0].meanings.outcomes:
+    if asked.leaves_outcomes_open and not runs.meanings.outcomes:
         runs = chosen(runs)
     return compare(runs, labels_of(runs), asked)
 

@@ -37,10 +37,9 @@ def model({parameters}seed=0):
 
 def rows_of(surface, gaps, rng):
     """Return the rows that the runs return. Each point keeps at least three seeds."""
-    rows = pd.DataFrame(
-        run.config["parameters"] | {"seed": run.replicate, "y": run.metrics["y"]}
-        for run in surface.runs
-    )
+    runs = surface.runs
+    rows = pd.DataFrame(point.config["parameters"] for point in runs.point)
+    rows = rows.assign(seed=runs.replicate, y=runs.values("y"))
     n_seeds = rows["seed"].nunique()
     points = rows.groupby(list(surface.levels), sort=False).ngroup()
     if gaps == "at random":

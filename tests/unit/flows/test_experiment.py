@@ -72,7 +72,7 @@ def test_name_of_another_experiment_is_refused(tmp_path: Path) -> None:
 def test_failed_runs_are_tried_again(tmp_path: Path) -> None:
     late = run_inline(tmp_path, *NAMED, "limits.max_seconds=0.000001")
     assert (late.state, late.counts["failed"]) == ("failed", 4)
-    assert all("limits.max_seconds" in str(r.error) for r in late.results.records)
+    assert all("limits.max_seconds" in str(error) for error in late.results.all_runs.error)
     assert run_inline(tmp_path, *NAMED).counts["finished"] == 4
 
 
@@ -132,7 +132,7 @@ def test_status_shows_whole_keys_and_heads_in_a_narrow_terminal(finished: Path) 
 def test_broken_run_is_quarantined_and_restored_by_replay(tmp_path: Path, change: str) -> None:
     strict = (*NAMED, "validation.mode=strict")
     sound = run_inline(tmp_path, *strict)
-    victim = sound.results.records[0]
+    victim = next(sound.results.all_runs.each())
     with closing(sqlite3.connect(tmp_path / "ledger.db")) as database, database:
         database.execute(f"UPDATE {change}", (victim.number,))
     rechain(tmp_path / "ledger.db", victim.run_id, with_links=False)

@@ -96,7 +96,7 @@ def test_finished_experiment_is_shown_with_its_warnings_after_the_code_changed(t
     assert "nothing simulated" in resumed.out
     assert resumed.out.count(DOUBT) == 1
     results = load("walks", workspace=tmp_path)
-    assert list(results.runs["run_id"]) == [record.run_id for record in first.results.records]
+    assert list(results.runs["run_id"]) == list(first.results.all_runs.run_id)
     assert results.warnings == [DOUBT]
 
 

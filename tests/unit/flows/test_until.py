@@ -30,7 +30,7 @@ UNTIL = (
 
 
 def counts(outcome: Any) -> Counter[str]:
-    return Counter(record.label for record in outcome.results.records)
+    return Counter(outcome.results.all_runs.label)
 
 
 @pytest.fixture(scope="module")
@@ -43,7 +43,7 @@ def fixed(tmp_path_factory: pytest.TempPathFactory) -> Any:
 def expected(fixed: Any) -> dict[str, int]:
     """Return how many replicates the rule asks for at each point."""
     found = dict(
-        zip(fixed.results.labels, counts_so_far(fixed.results.records, 2, RULE, 2), strict=True)
+        zip(fixed.results.labels, counts_so_far(fixed.results.all_runs, 2, RULE, 2), strict=True)
     )
     assert len(set(found.values())) == 2, "points with equal numbers would show little"
     return found

@@ -92,7 +92,7 @@ def stages(session):
     yield "read"
     outcome = compare_points(session, outcome)
     yield "compare"
-    pickle.dumps(Parcel(job_of(session, outcome, list), outcome.results.records))
+    pickle.dumps(Parcel(job_of(session, outcome, list)))
     yield "hand over"
     writing.write_results(session, outcome, report)
     yield "write"
@@ -162,15 +162,15 @@ def test_one_connection_fills_its_page_cache_after_the_runs(tmp_path):
     assert len(used) == 1
 
 
-def test_publisher_gets_the_job_with_each_record_once(tmp_path):
+def test_publisher_gets_the_job_with_each_run_once(tmp_path):
     with simulated(tmp_path, 25) as session:
         outcome = compare_points(session, read_results(session, None))
         job = job_of(session, outcome, list)
-    sent = pickle.loads(pickle.dumps(Parcel(job, outcome.results.records)))
+    sent = pickle.loads(pickle.dumps(Parcel(job)))
     first, second, whole = sent.contents
     assert [each.digest for each in sent.contents] == [each.digest for each in job.contents]
-    assert whole.records == outcome.results.records
-    assert list(map(id, whole.records)) == list(map(id, first.records + second.records))
+    assert first.all_runs is second.all_runs is whole.all_runs
+    assert [*first.runs.run_id, *second.runs.run_id] == list(outcome.results.all_runs.run_id)
 
 
 def test_mlflow_gets_every_point_of_a_large_sweep(tmp_path):

@@ -110,9 +110,6 @@ def _write_results(ledger: Ledger, experiment: Experiment, target: Path) -> None
 
     results = stored_results(ledger, experiment)
     write_whole(target / "runs.parquet", results.runs.to_parquet(index=False))
-    write_steps(
-        target / "steps.parquet",
-        partial(steps_in_parts, ledger, results.records),
-        results.records,
-    )
-    export_tables(ledger.workspace, target, results.records)
+    runs = results.all_runs
+    write_steps(target / "steps.parquet", partial(steps_in_parts, ledger, runs), runs)
+    export_tables(ledger.workspace, target, runs)

@@ -20,7 +20,7 @@ from quorumlab.sim_core.figures.tables.values import formula_of
 from quorumlab.sim_core.ledger.access import experiment_called, find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import stored_findings
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.points.slices import conditions_of
 from quorumlab.sim_core.settings.figures import STEP, Figure
@@ -150,14 +150,14 @@ def chart_of_table(
     metrics = tuple(text for text in figure.y if text in columns and tables.find(text) not in taken)
     request = replace(request, command=command, figure=named, metrics=metrics)
     table = results_of_table(tables, request)
-    settings = table.runs[0].point
+    settings = table.runs.point[0].values
     results = [
         name
         for name in (*of_y, *of_x)
         if (name not in settings and (name.isidentifier() or tables.find(name)))
         or parse_expression(name)
     ]
-    if set(results) - {name for run in table.runs for name in run.metrics}:
+    if set(results) - set(table.runs.names):
         table = results_of_table(tables, replace(request, metrics=tuple(dict.fromkeys(results))))
     if across and across[0] in settings and is_step_column(across[0]):
         _expect_no_early_ends(table.runs, across[0])
@@ -176,12 +176,12 @@ def _warnings(figure: Figure, source: Source) -> list[str]:
     return [f"warning: {doubt}" for doubt in unused_titles(figure, source)]
 
 
-def _expect_no_early_ends(runs: Sequence[RunRecord], step: str) -> None:
+def _expect_no_early_ends(runs: Runs, step: str) -> None:
     """Refuse a curve over the steps of a table if it would average only the runs that are still going."""
     curves: dict[str, Counter[object]] = {}
-    for run in runs:
-        others = {name: value for name, value in run.point.items() if name != step}
-        curves.setdefault(str(others), Counter())[run.point[step]] += 1
+    for point in runs.point:
+        others = {name: value for name, value in point.values.items() if name != step}
+        curves.setdefault(str(others), Counter())[point.values[step]] += 1
     if any(len(set(sizes.values())) > 1 for sizes in curves.values()):
         raise UserError(
             f"--x {step}: some runs have fewer steps than others, and a mean of the remaining runs "

@@ -116,7 +116,7 @@ def _provisional_means(ledger: Ledger, experiment: Experiment) -> ReportTable | 
 def _failures(ledger: Ledger, name: str) -> list[str]:
     if not has_run(ledger, name, HAS_ERROR):
         return []
-    return failures_of(collect_results(ledger, name, with_series=False).records, in_full=True)
+    return failures_of(collect_results(ledger, name, with_series=False).all_runs, in_full=True)
 
 
 def _list_runs(

@@ -47,6 +47,6 @@ def test_every_public_function_has_an_example_that_works(project):
         "-m", "parameters.tills=1,2,3", "experiment.replicates=10", model="shop.py:shop", quiet=True
     )
     assert list(as_text.runs["run_id"]) == list(done.runs["run_id"])
-    for record in done._results.records:
-        by_hand = shop(tills=record.point["parameters.tills"], seed=record.details["seed"])
+    for record in done._results.all_runs.each():
+        by_hand = shop(tills=record.point.values["parameters.tills"], seed=record.details["seed"])
         assert record.metrics["wait"] == by_hand["wait"]

@@ -19,8 +19,9 @@ from quorumlab.sim_core.ledger.checks.verify import verify_run
 from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface import registry
+from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.series.steps import steps_frame
-from quorumlab.sim_core.results.stored_runs import run_records
+from quorumlab.sim_core.results.stored_runs import read_runs
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.settings import PostgresLedger
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
@@ -91,8 +92,12 @@ def test_copy_of_a_ledger_gives_the_same_results(
     url = postgres.create()
     copy_ledger(tmp_path / "ledger.db", url)
     copy = Ledger(open_postgres(url), CheckpointFolder(tmp_path / "files"))
-    one, other = (run_records(each, "experiment", ["a", "b"], [{}, {}]) for each in (ledger, copy))
-    assert one == other
+    one, other = (read_runs(each, "experiment", ["a", "b"], [{}, {}]) for each in (ledger, copy))
+    assert_frame_equal(Frame(one).table(), Frame(other).table())
+    assert (one.details.tolist(), one.stored.tolist()) == (
+        other.details.tolist(),
+        other.stored.tolist(),
+    )
     assert_frame_equal(steps_frame(ledger, one), steps_frame(copy, other))
     one, other = (changed_runs(each, finished_runs(each, "experiment")) for each in (ledger, copy))
     assert one == other

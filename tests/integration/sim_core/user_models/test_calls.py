@@ -263,7 +263,9 @@ def test_each_run_has_its_own_files_until_its_experiment_is_deleted(tmp_path, mo
         quiet=True,
     )
     assert list(done.runs["beds"]) == [0, 1, 2, 3]
-    assert sum(record.details.get("reproducible", 0) for record in done._results.records) == 1
+    assert (
+        sum(record.details.get("reproducible", 0) for record in done._results.all_runs.each()) == 1
+    )
     export_experiment(workspace, done.name, tmp_path / "export", Console(quiet=True))
     for n, run_id in enumerate(done.runs["run_id"]):
         assert done.files(run_id)["written/result.json"].read_text() == f'{{"beds": {n}}}\n'

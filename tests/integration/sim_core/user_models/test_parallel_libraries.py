@@ -88,6 +88,6 @@ def test_run_and_trial_whose_fork_crashes_get_an_interpreter():
 
 def test_later_runs_keep_their_forks_if_the_interpreter_crashes_too():
     outcome = run("rejects.py:crashing", "design=grid", "design.factors={parameters.x: [0, 1, 2]}")
-    first, failed, last = outcome.results.records
+    first, failed, last = outcome.results.all_runs.each()
     assert "SIGTERM" in failed.error
     assert (first.metrics["result"], last.metrics["result"]) == (1, 1)

@@ -104,7 +104,7 @@ def test_file_that_was_overwritten_once_is_named_when_a_listing_lacks_it():
     write({"m.py": "def f(): return open('demand.csv', 'w').write('1')", "demand.csv": "0"})
     results("m.py:f")
     write({"m.py": "import glob\ndef f(): return len(glob.glob('*.csv'))", "demand.csv": "42"})
-    assert "inputs=[demand.csv]" in run("m.py:f").results.records[0].error
+    assert "inputs=[demand.csv]" in run("m.py:f").results.all_runs.error[0]
     assert results("m.py:f", "inputs=[demand.csv]") == ([1], 0)
 
 

@@ -37,7 +37,7 @@ def model(*lines, top=""):
 
 def warnings(*arguments):
     outcome = run(*arguments)
-    assert outcome.state == "finished", [record.error for record in outcome.results.records]
+    assert outcome.state == "finished", outcome.results.all_runs.error
     return " ".join(map(str, outcome.results.warnings))
 
 
@@ -143,7 +143,7 @@ def test_cache_that_is_tried_and_then_written_is_an_output():
 def test_earlier_output_that_the_model_misses_is_named_and_then_seen():
     model("x == 2 and open('fit', 'w')", "return 9 if os.path.exists('fit') else 1")
     results(FUNCTION, "parameters.x=2")
-    assert "inputs=[fit]" in run(FUNCTION).results.records[0].error
+    assert "inputs=[fit]" in run(FUNCTION).results.all_runs.error[0]
     assert results(FUNCTION, "inputs=[fit]") == ([9], 0)
 
 
@@ -163,8 +163,8 @@ def test_shared_file_fails_the_runs_only_if_runs_overlap():
     write({"m.sh": f"{meet}; echo result: 1 | dd of=out/r conv=notrunc"})
     Path("out").mkdir()
     shared = ("sh m.sh {seed}", TWO, "ignore=[out/]", "collect.file=out/r", "limits.max_seconds=60")
-    records = run(*shared, "executor=processes", "executor.num_cpus=2").results.records
-    assert ["at the same time" in record.error for record in records] == [True, True]
+    errors = run(*shared, "executor=processes", "executor.num_cpus=2").results.all_runs.error
+    assert ["at the same time" in error for error in errors] == [True, True]
     assert results(*shared) == ([1, 1], 0)
 
 

@@ -209,7 +209,7 @@ def test_replay_changes_no_file_and_brings_back_a_missing_one():
         "[open(name, 'w').write('run') for name in ('a.txt', 'b.txt')]",
         "return open('log.csv', 'a').write('1\\n')",
     )
-    (record,) = run(model).results.records
+    (record,) = run(model).results.all_runs.each()
     write({"a.txt": "corrected"})
     Path("b.txt").unlink()
     assert call("replay", record.run_id).code == 0

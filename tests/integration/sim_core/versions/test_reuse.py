@@ -146,7 +146,7 @@ def test_edits_after_planning_do_not_reach_the_runs():
 def test_resume_and_replay_use_the_stored_version(project, monkeypatch):
     code = "import os\ndef f():\n    os.environ['GO']\n    return int(open('rate.csv').read())"
     write({"m.py": code, "rate.csv": "1"})
-    (failed,) = run("m.py:f", "experiment.name=a").results.records
+    (failed,) = run("m.py:f", "experiment.name=a").results.all_runs.each()
     assert f"{project}/m.py:3" in failed.error
     write({"m.py": f'"""A docstring."""\n{code} * 2', "rate.csv": "9"})
     os.chdir(project.rename(project.with_name("moved")))
@@ -236,7 +236,7 @@ def test_private_files_are_hashed_and_not_copied(has_git):
     if has_git:
         git = "git init -q; git add m.py; git -c user.name=a -c user.email=a@b commit -qm a; git rev-parse HEAD"
         commit = subprocess.check_output(git, shell=True, text=True).strip()
-    (record,) = run("m.py:f").results.records
+    (record,) = run("m.py:f").results.all_runs.each()
     assert [file.read_text() for file in Path("workspace/versions/files").iterdir()] == [code]
     (version,) = Path("workspace/versions").glob("*.json")
     assert json.loads(version.read_text())["commit"] == commit
@@ -278,7 +278,7 @@ def test_library_that_is_imported_late_counts(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site-packages"))
     write({"m.py": "def f():\n import lib\n return 1", "../site-packages/lib.py": ""})
     write({"../site-packages/lib-1.0.dist-info/METADATA": ""})
-    (record,) = run("m.py:f").results.records
+    (record,) = run("m.py:f").results.all_runs.each()
     shutil.move("../site-packages/lib-1.0.dist-info", "../site-packages/lib-2.0.dist-info")
     assert "lib 1.0 -> 2.0" in command("m.py:f").out
     as_in_a_new_process()
@@ -288,7 +288,7 @@ def test_library_that_is_imported_late_counts(tmp_path, monkeypatch):
 def test_clean_removes_only_the_versions_of_deleted_experiments():
     for name in "12":
         write({"m.py": READ, "rate.csv": name})
-        (record,) = run("m.py:f", f"experiment.name=e{name}").results.records
+        (record,) = run("m.py:f", f"experiment.name=e{name}").results.all_runs.each()
     for path in Path("workspace/versions").rglob("*"):
         os.utime(path, (0, 0))
     assert call("clean", "e1", "--yes").code == call("clean").code == 0

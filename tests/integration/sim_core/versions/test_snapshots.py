@@ -70,7 +70,7 @@ def extended(*overrides):
     """Return the record of a run of 20 steps that continues one of 10."""
     run("m.py:M", *EVERY, "simulation.steps=10", *overrides)
     outcome = run("m.py:M", *EVERY, "simulation.steps=20", "validation.mode=strict", *overrides)
-    assert outcome.state == "finished", outcome.results.records[0].error
+    assert outcome.state == "finished", outcome.results.all_runs.error[0]
     return runs_with_work(outcome)[0]
 
 
@@ -184,8 +184,8 @@ def test_obstacle_is_named_and_its_remedy_works(said):
     parts, remedy = OBSTACLES[said]
     model(**parts)
     options = ("checkpoint.every=5", "simulation.steps=20", "experiment.name=before")
-    (record,) = run("m.py:M", *options).results.records
-    (warning,) = record.details["warnings"]
+    (record,) = run("m.py:M", *options).results.all_runs.each()
+    (warning,) = map(str, record.model_warnings)
     assert said in warning
     assert parts.get("step") == DRAWS or record.metrics["x"] == by_hand(20)
     model(**parts | remedy)
@@ -252,10 +252,10 @@ def test_more_steps_simulate_only_the_new_ones_and_the_check(days):
     options = ("checkpoint.every=50", "experiment.name=a", "check_seed=true")
     run("m.py:M", *options, "simulation.steps=200")
     days()
-    (record,) = run("m.py:M", *options, "simulation.steps=400").results.records
+    (record,) = run("m.py:M", *options, "simulation.steps=400").results.all_runs.each()
     assert days() == list(range(198, 401))
     assert Path("days.txt").read_text().split() == [str(day) for day in range(1, 401)]
-    (shorter,) = run("m.py:M", "simulation.steps=100").results.records
+    (shorter,) = run("m.py:M", "simulation.steps=100").results.all_runs.each()
     assert call("replay", record.run_id).code == 0
     assert (record.metrics["x"], shorter.metrics["x"]) == (by_hand(400), by_hand(100))
 
@@ -274,7 +274,7 @@ def test_short_runs_take_no_snapshots_and_can_grow_all_the_same():
         )
         assert outcome.state == "finished"
     assert not list(Path("workspace").glob("checkpoints/*"))
-    assert outcome.results.records[0].metrics["x"] == by_hand(17)
+    assert outcome.results.all_runs.values("x")[0] == by_hand(17)
     for option, n_checkpoints in (("checkpoints=null", 3), ("checkpoints=false", 0)):
         segments = list(simulate(first_run("m.py:M", *EVERY, "simulation.steps=30", option)))
         assert sum(each.checkpoint is not None for each in segments) == n_checkpoints
@@ -319,7 +319,7 @@ def test_snapshot_without_its_signature_is_never_loaded(fault, days, tmp_path, m
     outcome = run("m.py:M", *options, "simulation.steps=10", listener=listener)
     assert days() == [*range(1, 11)] * 2
     assert "starts over" in listener.warnings[0]
-    assert outcome.results.records[0].metrics["x"] == by_hand(10)
+    assert outcome.results.all_runs.values("x")[0] == by_hand(10)
 
 
 def test_status_shows_where_a_killed_run_resumes(days):

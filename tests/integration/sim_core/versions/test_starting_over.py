@@ -41,7 +41,7 @@ def test_other_format_is_named_and_shorter_result_stays(monkeypatch):
     write({"m.py": COUNTER.format(generator="Random(1)")})
     with monkeypatch.context() as earlier:
         earlier.setattr(checkpoints, "SCHEMA", 3)
-        (short,) = run("m.py:M", *NAMED, "simulation.steps=7").results.records
+        (short,) = run("m.py:M", *NAMED, "simulation.steps=7").results.all_runs.each()
     listener = OutcomeListener()
     run("m.py:M", "simulation.steps=10", listener=listener)
     assert f"expected schema {checkpoints.SCHEMA}, found 3" in listener.warnings[0]

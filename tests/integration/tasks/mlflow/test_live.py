@@ -184,7 +184,7 @@ def test_updates_go_on_after_a_failure_and_a_deleted_run(folder, watch, monkeypa
         with pytest.raises(MlflowUnwatched, match=r"cannot write to MLflow at .*: disk full"):
             watcher.display.update([], 4)
     client_of(folder).delete_run(watcher.seen[0]["mine"].info.run_id)
-    monkeypatch.setattr(tally, "run_records", None)  # no run is counted again
+    monkeypatch.setattr(tally, "read_runs", None)  # no run is counted again
     for _ in range(2):
         watcher.display.update([], 4)
     assert [each.data.params["seed"] for each in by_name(folder).values()] == ["given"] * 3

@@ -229,7 +229,7 @@ def test_checkpoints_remember_what_was_read_before_them(monkeypatch):
     assert results(*model, "simulation.steps=5") == ([45], 0)
     write({"a.txt": "1", "plot.py": ""})
     outcome = run(*model, "simulation.steps=15")
-    (record,) = outcome.results.records
+    (record,) = outcome.results.all_runs.each()
     assert record.metrics["result"] == 15
     summary = json.loads(Path(f"workspace/experiments/{outcome.name}/summary.json").read_text())
     assert summary["runs"][0]["resumed_from_step"] == 10

@@ -3,7 +3,6 @@
 import html
 import io
 import random
-from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -25,7 +24,7 @@ from quorumlab.sim_core.results.records.record import Timing
 from quorumlab.tasks.prefect.artifacts import verdict_rows
 from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.report.page import ReportData, write_report
-from tests.support.statistics.run_records import record, records
+from tests.support.statistics.run_records import as_runs, changed, record, records, with_changes
 
 SHAPES = {
     "normal": lambda rng, shared, mean: mean + rng.normal(size=len(shared)),
@@ -67,7 +66,7 @@ def random_experiment(seed):
     ]
     baseline = rng.choice(labels) if rng.random() < 0.5 else None
     metrics = ("x:lower", "y")[: rng.integers(1, 3)]
-    return runs, labels, Question(baseline and str(baseline), metrics, race=race), stored
+    return as_runs(runs), labels, Question(baseline and str(baseline), metrics, race=race), stored
 
 
 @pytest.mark.parametrize("first", range(0, 400, 100))
@@ -136,7 +135,7 @@ def test_point_that_a_selection_dropped_too_early_leads_again():
         if len(values[0]) == 10 and min(map(np.mean, values[1:])) > 11:
             break
     runs = [run for k, row in enumerate(values) for run in records(f"plan-{k}", cost=row)]
-    report = compare(runs, [f"plan-{k}" for k in range(4)], Question(race=race))
+    report = compare(as_runs(runs), [f"plan-{k}" for k in range(4)], Question(race=race))
     first = answer_of(report).texts[0]
     assert first.startswith("plan-0 has the lowest mean cost")
     assert "the selection dropped plan-0 after 10 replicates" in first
@@ -151,7 +150,7 @@ def policies(n, **details):
         for k, (x, cost) in enumerate(costs.items())
         for r in records(x, cost=cost, cases=cases[k] - 99 * k)
     ]
-    return [replace(run, details=details) for run in runs], list(costs)
+    return with_changes(runs, details=details), list(costs)
 
 
 @pytest.mark.parametrize("n", [3, 100])
@@ -178,7 +177,7 @@ def test_copies_are_facts_only_for_a_model_without_randomness(n, details, questi
         for x, v in (("a", 2.0), ("b", 5.0))
         for r in range(n)
     ]
-    assert compare(runs, "ab", question).verdicts.comparisons[0].verdict == verdict
+    assert compare(as_runs(runs), "ab", question).verdicts.comparisons[0].verdict == verdict
 
 
 def test_timing_does_not_make_copies_a_fact():
@@ -189,7 +188,7 @@ def test_timing_does_not_make_copies_a_fact():
 @pytest.mark.parametrize("value", [0.0, 1.0])
 def test_constant_is_no_probability(value):
     runs = records("a", same=[value] * 10, other=np.arange(10.0))
-    found = point_intervals(runs, "a")[0]["same"]
+    found = point_intervals(as_runs(runs), "a")[0]["same"]
     assert (found.ci_low, found.ci_high) == (value, value)
 
 
@@ -206,7 +205,7 @@ def curves(label, shape):
 )
 def test_named_metric_keeps_its_meaning_and_a_note_names_its_peak(metrics, is_suggested):
     runs = curves("none", [1, 240, 20]) + curves("isolate", [1, 140, 50])
-    answer = answer_of(compare(runs, ["none", "isolate"], Question(metrics=metrics)))
+    answer = answer_of(compare(as_runs(runs), ["none", "isolate"], Question(metrics=metrics)))
     assert answer.texts[0].startswith("isolate is worse in ill at the last step")
     assert ("--metric 'max(ill)'" in answer.notes[0]) == is_suggested
 
@@ -215,10 +214,10 @@ def test_caution_is_given_once():
     values = np.random.default_rng(0).normal([[10], [20], [30]], 1, (3, 10))
     runs = [run for label, x in zip("abc", values, strict=True) for run in records(label, x=x)]
     runs = [
-        replace(run, metrics={"wall_seconds": run.metrics["x"]}, timing=Timing(further_steps=1))
+        changed(run, metrics={"wall_seconds": run.metrics["x"]}, timing=Timing(further_steps=1))
         for run in runs
     ]
-    report = compare(runs, "abc", Question(metrics=("wall_seconds",)))
+    report = compare(as_runs(runs), "abc", Question(metrics=("wall_seconds",)))
     first, *later = answer_of(report).texts
     assert all("longer experiment" in row["caution"] for row in comparison_rows(report))
     assert "longer experiment" in first

@@ -1,7 +1,5 @@
 """A study without `figures` gets at most three descriptions, about the outcomes of its answer."""
 
-from dataclasses import replace
-
 import numpy as np
 import pandas as pd
 import pytest
@@ -11,6 +9,7 @@ from quorumlab.sim_core.answers.of_points import findings_of_points, of_slice
 from quorumlab.sim_core.figures.tables.captions import caption_of
 from quorumlab.sim_core.settings.figures import Figure, as_yaml
 from tests.support.statistics.figures import default_figures
+from tests.support.statistics.run_records import rows_of, with_changes
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
 
 BASE = {"a": 1, "b": 1, "c": 1, "d": 1}
@@ -66,20 +65,20 @@ def steps_of(runs):
         pd.DataFrame({"run_id": run.run_id, "label": run.label, "step": steps}).assign(
             y=run.metrics["y"] * steps / 4
         )
-        for run in runs
+        for run in rows_of(runs)
     )
     return [pd.concat(frames, ignore_index=True)]
 
 
 def test_returned_list_is_not_said_to_go_by_steps():
     runs = runs_of(linear, grid(a=[1, 2]), 2)
-    found = described([replace(run, steps=1, horizon=1) for run in runs], steps_of)
+    found = described(with_changes(runs, steps=1, horizon=1), steps_of)
     assert found["by_position"]["titles"] == {"step": "position in the series"}
 
 
 def test_time_course_of_a_large_grid_follows_the_line_with_the_largest_change():
     runs = runs_of(lambda k, a, b: 100 * a + a * (b == 3) + k, grid(a=range(19), b=range(5)), 2)
-    found = described([replace(run, steps=5, horizon=5) for run in runs], steps_of)
+    found = described(with_changes(runs, steps=5, horizon=5), steps_of)
     where = {"b": 3, "a": list(range(0, 19, 2))}
     assert found["over_time"] == {"x": "step", "y": "y", "color": "a", "where": where}
 

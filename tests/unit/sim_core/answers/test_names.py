@@ -10,7 +10,7 @@ from quorumlab.sim_core.inference.factors import points_from
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.records.record import PointOrigin
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, record
 
 
 def words_of(points):
@@ -43,17 +43,17 @@ def test_brackets_keep_the_values_of_a_point_together():
 
 
 def runs_of_grid(values_of_y, rates=(1, 2)):
-    return [
+    return as_runs(
         record(f"n-{n}_rate-{rate}", k, {"y": y}, config={"parameters": {"n": n, "rate": rate}})
         for n in (1, 2)
         for rate in rates
         for k, y in enumerate(values_of_y(10 * n + rate))
-    ]
+    )
 
 
 def test_sentence_gets_values_and_a_command_keeps_its_label():
     runs = runs_of_grid(lambda mean: [mean + (k * mean % 7) / 10 for k in range(10)])
-    labels = list(dict.fromkeys(run.label for run in runs))
+    labels = list(runs.points)
     report = compare(runs, labels, Question(baseline="n-1_rate-1", metrics=("y",)))
     answer = findings_of_points(labels, runs, report).answer
     assert answer.heading == "Compared with (n 1, rate 1)"

@@ -14,7 +14,7 @@ from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.settings.design import TradeOffConfig
-from tests.support.statistics.run_records import record, records
+from tests.support.statistics.run_records import as_runs, record, records
 
 
 def printed(answer, **options):
@@ -37,7 +37,7 @@ def test_points_are_the_labels_that_a_claim_names(n_points, slope, tradeoff, has
     question = Question(
         metrics=("x:lower", "y:higher", "z"), over_draws=has_draws, tradeoff=tradeoff
     )
-    for each in answer_of(compare(runs, labels, question)).statements:
+    for each in answer_of(compare(as_runs(runs), labels, question)).statements:
         assert each.points == tuple(dict.fromkeys(re.findall(r"P\d", each.claim)))
 
 
@@ -46,7 +46,9 @@ def test_reference_to_a_caution_keeps_a_label_with_a_comma():
     other = (base * 1.1 + 100).tolist()
     gap = [np.inf, *other[1:]]
     runs = records("a", x=base, y=base, z=base) + records("b, c", x=gap, y=other, z=gap)
-    last = answer_of(compare(runs, ["a", "b, c"], Question(metrics=tuple("xyz")))).statements[-1]
+    last = answer_of(
+        compare(as_runs(runs), ["a", "b, c"], Question(metrics=tuple("xyz")))
+    ).statements[-1]
     assert last.text.endswith("(caution as above: 1 of 20 runs of b, c has no finite value)")
 
 
@@ -59,7 +61,7 @@ def test_terminal_marks_only_a_real_caution():
 
 def test_terminal_breaks_the_line_before_the_figures():
     runs = records("a", x=[1, 2, 3]) + records("b", x=[10, 12, 14])
-    text = printed(answer_of(compare(runs, "ab", Question(metrics=("x",)))), width=48)
+    text = printed(answer_of(compare(as_runs(runs), "ab", Question(metrics=("x",)))), width=48)
     assert "\n  (+10.0 ± 2.5, p = .003)" in text
 
 
@@ -77,5 +79,5 @@ def test_count_names_its_metrics_if_it_leaves_some_out(metrics, start):
     for k, label in enumerate("abcdef"):
         noise = np.roll(np.arange(8.0), k)
         runs += records(label, noise=noise, wait=100 * k + noise, size=100 * k + noise)
-    texts = answer_of(compare(runs, "abcdef", Question(metrics=metrics)), limit=2).texts
+    texts = answer_of(compare(as_runs(runs), "abcdef", Question(metrics=metrics)), limit=2).texts
     assert any(text.startswith(start) for text in texts)

@@ -1,7 +1,5 @@
 """The answer of a sweep states what its figure shows."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 
@@ -21,7 +19,7 @@ def test_curves_are_ranked_where_they_differ():
 
     meanings = Meanings(figures=drawings_in({"f": {"x": "clients", "y": "y", "color": "rule"}}))
     runs = runs_of(cost, grid(clients=[1, 5, 10], rule=list(slopes)))
-    report = report_of([replace(run, meanings=meanings) for run in runs], metrics=("y:lower",))
+    report = report_of(runs.with_meanings(meanings), metrics=("y:lower",))
     overall, at_end = [text for text in answer_of(report).texts if "lowest" in text]
     assert overall.startswith("clients-1_rule-fixed shares the lowest mean y (15")
     assert at_end.startswith(

@@ -1,13 +1,12 @@
 """The tables of the report and the paper have the study's titles, and all others keep the names."""
 
-from dataclasses import replace
-
 from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.results.records.record import PointOrigin
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 from quorumlab.tasks.report.page import ReportData, report_page
 from quorumlab.tasks.report.paper import write_paper
+from tests.support.statistics.run_records import with_changes
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
 
 POINTS = grid(rule=["fifo", "lifo"], load=[1, 2])
@@ -15,15 +14,12 @@ POINTS = grid(rule=["fifo", "lifo"], load=[1, 2])
 
 def subject_of(meanings, label=None, part_of=None):
     runs = runs_of(lambda k, rule, load: load + (rule == "lifo") + k * load / 100, POINTS, 3)
-    runs = [
-        replace(
-            run,
-            meanings=meanings,
-            label=label(run.point_index) if label else run.label,
-            origin=PointOrigin((part_of(run.point_index),) if part_of else ()),
-        )
-        for run in runs
-    ]
+    runs = with_changes(
+        runs,
+        meanings=meanings,
+        label=lambda run: label(run.point.index) if label else run.label,
+        origin=lambda run: PointOrigin((part_of(run.point.index),) if part_of else ()),
+    )
     report = report_of(runs, with_verdicts=True, metrics=("y:lower",))
     found = findings_of_points(labels_of(runs), runs, report)
     return ReportData("e", [], labels_of(runs), runs, found)

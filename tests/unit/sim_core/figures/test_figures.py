@@ -2,7 +2,6 @@
 
 import io
 import re
-from dataclasses import replace
 
 import numpy as np
 import pandas as pd
@@ -16,9 +15,9 @@ from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.figures.plotting.assembly import figure_of
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
-from quorumlab.sim_core.results.records.record import with_metrics
 from quorumlab.sim_core.results.series.spans import extreme_steps
 from quorumlab.sim_core.settings.figures import Figure
+from tests.support.statistics.run_records import rows_of, with_changes
 from tests.support.statistics.sweeps import grid, runs_of
 
 GOSSIP = grid(rule=["gossip"], fanout=[2, 4], churn=[0, 1, 2])
@@ -37,12 +36,12 @@ def experiment(points, fails=lambda **_: False):
         return found
 
     runs = runs_of(model, points, 6)
-    return [replace(run, run_id=f"{run.label} {run.replicate}") for run in runs], pd.DataFrame(rows)
+    return with_changes(runs, run_id=lambda run: f"{run.label} {run.replicate}"), pd.DataFrame(rows)
 
 
 def observed(runs):
     """Return the runs with `observed(y)`, which reading them from a ledger would add."""
-    return with_metrics(runs, lambda run: {"observed(y)": run.metrics["y"]} if run.metrics else {})
+    return runs.with_metrics({"observed(y)": runs.values("y")})
 
 
 def chart_of(runs, steps_of=None, **fields):
@@ -273,14 +272,18 @@ def test_shares():
 @pytest.mark.parametrize("relative_to", [{}, {"churn": 0}])
 def test_time_courses(relative_to):
     runs, _ = experiment(GOSSIP)
-    runs = [replace(run, steps=3, horizon=3) for run in runs]
+    runs = with_changes(runs, steps=3, horizon=3)
     rng = np.random.default_rng(2)
     names = ["run_id", "label", "replicate", "step", "ill"]
-    rows = [(r.run_id, r.label, r.replicate, k, 1 + rng.random()) for r in runs for k in range(3)]
+    rows = [
+        (r.run_id, r.label, r.replicate, k, 1 + rng.random())
+        for r in rows_of(runs)
+        for k in range(3)
+    ]
     steps = pd.DataFrame(rows, columns=names)
     fields = {"x": "step", "y": "ill / fanout", "color": "churn", "relative_to": relative_to}
     data = chart_of(runs, lambda _: [steps], **fields).data
-    points = {run.label: run.config["parameters"] for run in runs}
+    points = {label: point.config["parameters"] for label, point in runs.points.items()}
     table = steps.join(pd.DataFrame([points[label] for label in steps["label"]]))
     table["value"] = table["ill"] / table["fanout"]
     means = table.groupby(["fanout", "churn", "step"])["value"].mean()

@@ -1,7 +1,6 @@
 """A verdict is never more certain than its data."""
 
 import math
-from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -17,13 +16,13 @@ from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.means.intervals import in_words, interval
 from tests.support.statistics import sweeps
 from tests.support.statistics.error_rates import coverage
-from tests.support.statistics.run_records import records
+from tests.support.statistics.run_records import as_runs, changed, records
 
 SLOW, FAST = np.random.default_rng(1).normal([[30], [24]], 1, (2, 20))
 
 
 def report_of(runs):
-    return compare(runs, "ab", Question(metrics=("x:lower",)))
+    return compare(as_runs(runs), "ab", Question(metrics=("x:lower",)))
 
 
 def compared(base, point):
@@ -53,7 +52,7 @@ def test_missing_runs_are_named_and_withhold_a_verdict_that_they_could_turn(
 )
 def test_failed_runs_are_missing_but_future_ones_are_not(state, verdict):
     runs = records("a", x=SLOW) + records("b", x=FAST)
-    runs[-12:] = [replace(run, state=state, metrics={}) for run in runs[-12:]]
+    runs[-12:] = [changed(run, state=state, metrics={}) for run in runs[-12:]]
     assert report_of(runs).verdicts.comparisons[0].verdict == verdict
 
 
@@ -86,7 +85,7 @@ def test_identical_replicates_get_no_p_value(other):
 def test_pairs_of_a_model_that_does_not_repeat_itself_share_no_random_numbers():
     runs = records("a", x=SLOW) + records("b", x=FAST)
     assert "the same random numbers" in pairs_in_words(report_of(runs))
-    runs[3] = replace(runs[3], details={"reproducible": False})
+    runs[3] = changed(runs[3], details={"reproducible": False})
     assert "random numbers" not in pairs_in_words(report_of(runs))
     assert not any("Pairing" in line for line in explanations(report_of(runs)))
 

@@ -1,7 +1,5 @@
 """Old against new, point by point. Expected values come from SciPy, or from the planted change."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 from scipy import stats
@@ -12,7 +10,7 @@ from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.results.records.courses import course_of
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 from tests.support.statistics.hall import both_tests
-from tests.support.statistics.run_records import record, records
+from tests.support.statistics.run_records import as_runs, changed, record, records
 
 SEEDS = np.arange(5.0)
 
@@ -20,13 +18,14 @@ SEEDS = np.arange(5.0)
 def sweep(**metrics):
     """Return runs from a row of values for each point."""
     return [
-        replace(run, point={"size": k}, point_index=k)
+        changed(run, point={"size": k}, point_index=k)
         for k, rows in enumerate(zip(*metrics.values(), strict=True))
         for run in records(f"size-{k}", **dict(zip(metrics, rows, strict=True)))
     ]
 
 
 def told(before, after, *metrics):
+    before, after = as_runs(before), as_runs(after)
     found = compare_versions(before, after, Question(metrics=metrics or ("wait:lower",)))
     return found, findings_of_changes("edit", found, before, after, 0.05).answer
 
@@ -73,7 +72,7 @@ def test_a_change_of_another_metric_is_not_called_nothing():
 
 def test_runs_that_fail_now_are_told():
     before = sweep(wait=[SEEDS, SEEDS])
-    after = [replace(r, state="failed", metrics={}) if r.point_index else r for r in before]
+    after = [changed(r, state="failed", metrics={}) if r.point.index else r for r in before]
     assert told(before, after)[1].texts == ["5 runs now fail, at size-1"]
     assert told(after, before)[1].texts == ["5 runs no longer fail, at size-1"]
 
@@ -94,7 +93,7 @@ def test_a_small_change_of_all_points_is_found_and_noise_is_not(shift, least, mo
 
 def test_numbered_and_renamed_points_are_matched_by_their_values():
     def points(**values):
-        return [record(label, 0, {}, point={"x": x}) for label, x in values.items()]
+        return as_runs(record(label, 0, {}, point={"x": x}) for label, x in values.items())
 
     before, after = points(p1=1, p2=2, low=5, a=7), points(p1=2, p2=3, low=6, b=7)
     assert same_points(before, after, is_design=True) == {"p1": "p2", "low": "low", "b": "a"}
@@ -114,12 +113,18 @@ def test_metrics_that_have_not_moved_weaken_no_test():
 def test_a_new_unit_is_no_improvement():
     def runs(values, unit):
         return [
-            replace(r, meanings=Meanings({"wait": Metric(unit=unit)})) for r in sweep(wait=[values])
+            changed(r, meanings=Meanings({"wait": Metric(unit=unit)})) for r in sweep(wait=[values])
         ]
 
     found, answer = told(runs(600 + SEEDS, "s"), runs((1200 + SEEDS) / 60, "min"))
     assert (found.comparisons, answer.heading) == ((), "edit. No metric can be compared")
     assert "wait (s, now min)" in answer.texts[0]
+
+
+def test_a_new_metric_has_not_moved_although_both_sides_share_their_columns():
+    runs = as_runs(sweep(wait=[SEEDS]) + sweep(wait=[SEEDS], idle=[SEEDS]))
+    found, answer = told(runs[: len(SEEDS)], runs[len(SEEDS) :])
+    assert (found.moved, answer.texts) == (frozenset(), ["new metrics: idle"])
 
 
 def test_one_common_seed_does_not_hide_the_others():

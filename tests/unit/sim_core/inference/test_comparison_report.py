@@ -20,8 +20,7 @@ from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.results.records.record import RunRecord
-from tests.support.statistics.run_records import record, records
+from tests.support.statistics.run_records import Row, as_runs, record, records
 
 BASE = np.random.default_rng(1).normal(0.8, 0.05, 20)
 NOISE = np.random.default_rng(2).normal(0.0, 0.01, 20)
@@ -30,9 +29,9 @@ NOISE -= NOISE.mean()
 MAIN = [name for name, metric in METRICS.items() if metric.is_main]
 
 
-def report_of(*points: list[RunRecord], **question: Any) -> Report:
+def report_of(*points: list[Row], **question: Any) -> Report:
     labels = [point[0].label for point in points]
-    return compare([r for point in points for r in point], labels, Question(**question))
+    return compare(as_runs(r for point in points for r in point), labels, Question(**question))
 
 
 def compared(values: Any, others: Any, metric: str = "f1") -> Comparison:

@@ -10,7 +10,7 @@ from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from tests.support.statistics.hall import both_tests
-from tests.support.statistics.run_records import records
+from tests.support.statistics.run_records import as_runs, records
 
 
 def ranking_of(points, *, is_paired=True, metric="x:lower"):
@@ -19,7 +19,7 @@ def ranking_of(points, *, is_paired=True, metric="x:lower"):
         for k, (label, x) in enumerate(points.items())
         for run in records(label, 1 if is_paired else k, x=x)
     ]
-    return compare(runs, list(points), Question(metrics=(metric,))).rankings[0]
+    return compare(as_runs(runs), list(points), Question(metrics=(metric,))).rankings[0]
 
 
 @pytest.mark.parametrize("is_paired", [True, False])
@@ -78,7 +78,7 @@ def test_many_metrics_are_summed_up_after_the_first_three():
         for run in records(x, tie=luck, **dict.fromkeys("abcd", luck + k))
     ]
     report = compare(
-        runs, "pqr", Question(metrics=tuple(f"{m}:lower" for m in ("a", "tie", *"bcd")))
+        as_runs(runs), "pqr", Question(metrics=tuple(f"{m}:lower" for m in ("a", "tie", *"bcd")))
     )
     assert answer_of(report).texts[3:5] == [
         "some points are also ruled out by d",

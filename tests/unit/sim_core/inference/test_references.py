@@ -9,7 +9,7 @@ from scipy import stats
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.tasks.history.night_verdict import Night
 from tests.support.statistics.nights import judged
-from tests.support.statistics.run_records import records
+from tests.support.statistics.run_records import changed, records
 
 CATCH = Question(metrics=("catch:higher",))
 SEEDS = np.array([0.98, 1.01, 1.0, 1.03, 0.98])
@@ -96,7 +96,7 @@ def test_metric_without_a_direction_is_never_worse_or_undecided():
 
 def test_renamed_point_keeps_its_reference_and_an_added_one_gets_its_own():
     def point(label, size, mean):
-        return [replace(run, point={"size": size}) for run in records(label, catch=mean * SEEDS)]
+        return [changed(run, point={"size": size}) for run in records(label, catch=mean * SEEDS)]
 
     runs = [
         point("a", 1, 100),

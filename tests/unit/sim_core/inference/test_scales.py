@@ -1,7 +1,6 @@
 """Effects are judged on the scale of the study's figure."""
 
 import random
-from dataclasses import replace
 
 import pytest
 
@@ -15,7 +14,7 @@ POINTS = grid(rate=[0.02, 0.05, 0.1, 0.2, 0.4, 0.6, 1], layout="abc")
 
 def sentence(runs, **figure):
     meanings = Meanings(figures=drawings_in({"f": {"y": "y", **figure}} if figure else {}))
-    return answer_of(report_of([replace(run, meanings=meanings) for run in runs])).texts[0]
+    return answer_of(report_of(runs.with_meanings(meanings))).texts[0]
 
 
 def slower_layout(sd, replicates, first_seed=0):

@@ -1,7 +1,5 @@
 """Parts that cover the same grid are a factor, and nested factors have short names."""
 
-from dataclasses import replace
-
 import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
@@ -12,8 +10,10 @@ from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
 from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
-from quorumlab.sim_core.results.records.record import PointOrigin, records_where, settings_by_label
+from quorumlab.sim_core.results.records.record import PointOrigin
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.figures import Figure
+from tests.support.statistics.run_records import as_runs, changed, rows_of, with_changes
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
 
 RAIN = [1, 2, 3]
@@ -32,8 +32,8 @@ def study(parts, model=trees):
     runs = []
     for name, points in parts.items():
         origin = PointOrigin(tuple(name.split()))
-        runs += [replace(run, origin=origin) for run in runs_of(model, points, 2)]
-    return runs
+        runs.append(with_changes(runs_of(model, points, 2), origin=origin))
+    return Runs.joined(runs)
 
 
 def factors(runs):
@@ -82,11 +82,11 @@ def test_result_called_part_keeps_its_name():
 def test_point_that_two_formulas_share_is_in_both_scenarios():
     scaled = PointOrigin(("scaled",), (("parameters.deer", "${calc:10 * ${parameters.rain}}"),))
     points = [{"rain": rain, "deer": 10 * rain} for rain in RAIN]
-    runs = [replace(run, origin=scaled) for run in runs_of(trees, points, 2)]
+    runs = [changed(run, origin=scaled) for run in rows_of(runs_of(trees, points, 2))]
     runs[2:4] = [
-        replace(run, origin=scaled._replace(parts=("scaled", "fixed"))) for run in runs[2:4]
+        changed(run, origin=scaled._replace(parts=("scaled", "fixed"))) for run in runs[2:4]
     ]
-    runs += study({"fixed": grid(rain=[1, 3], deer=[20])})
+    runs = Runs.joined([as_runs(runs), study({"fixed": grid(rain=[1, 3], deer=[20])})])
     assert factors(runs) == {"part", "rain"}
     assert drawn(runs, "part", "rain", x="rain", color="part") == {
         **{("scaled", rain): 49 + 5 * rain for rain in RAIN},
@@ -96,7 +96,7 @@ def test_point_that_two_formulas_share_is_in_both_scenarios():
 
 def test_figures_and_slices_may_name_the_replaced_settings():
     runs = study({k: [{"deer": 0, "fires": 0} | p for p in own] for k, own in THREATS.items()})
-    assert {run.origin.part for run in records_where(runs, {"deer": 20})} == {"grazed"}
+    assert {point.origin.part for point in runs.where({"deer": 20}).point} == {"grazed"}
     assert drawn(runs, "deer", x="deer", where={"fires": 0}) == {0: 69, 20: 59}
     assert drawn(runs, "deer", "fires", x="deer", color="fires") == {
         (0, 0): 69,
@@ -119,10 +119,8 @@ def nested(results=("y",), **constants):
         {"cfg": {"rate": rate, "size": size}, **constants} for rate in RAIN for size in (1, 2)
     ]
     runs = runs_of(lambda _, cfg, **__: dict.fromkeys(results, cfg["rate"] * cfg["size"]), points)
-    return [
-        replace(run, point={f"parameters.cfg.{k}": v for k, v in points[run.point_index]["cfg"].items()})
-        for run in runs
-    ]  # fmt: skip
+    swept = [{f"parameters.cfg.{k}": v for k, v in point["cfg"].items()} for point in points]
+    return with_changes(runs, point=lambda run: swept[run.point.index])
 
 
 @pytest.mark.parametrize(
@@ -145,12 +143,12 @@ def test_sentences_have_short_names_that_name_nothing_else(runs, names):
 
 def test_slices_and_figures_take_short_names():
     runs = nested()
-    assert {run.metrics["y"] for run in records_where(runs, {"rate": 3})} == {3, 6}
+    assert set(runs.where({"rate": 3}).values("y")) == {3, 6}
     found = drawn(runs, "cfg.size", x="cfg.size", where={"rate": 3}, relative_to={"size": 1})
     assert found == {1: 1, 2: 2}
     assert drawn(runs, "cfg.rate", "cfg.size", x="cfg.rate", color="size")[3, 2] == 6
-    settings = settings_by_label(runs)
+    settings = runs.settings
     assert with_full_names(Figure(x="size"), settings).x == "cfg.size"
     assert with_full_names(Figure(x="size"), settings, ["size"]).x == "size"
     with pytest.raises(UserError, match=r"no point has cfg\.rate 7"):
-        records_where(runs, {"rate": 7})
+        runs.where({"rate": 7})

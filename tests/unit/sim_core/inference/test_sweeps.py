@@ -9,7 +9,7 @@ from scipy import stats
 
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.documents import document_of
-from tests.support.statistics.run_records import record, records
+from tests.support.statistics.run_records import record, records, rows_of
 from tests.support.statistics.sweeps import (
     WITH_EFFECT,
     WITHOUT_EFFECT,
@@ -81,7 +81,7 @@ def test_units_change_nothing(scale):
 @pytest.mark.parametrize("shares_seeds", [True, False])
 def test_two_values_get_the_t_test(shares_seeds):
     runs = noisy(lambda a: a, grid(a=[0, 1]), 1, shares_seeds=shares_seeds)
-    low, high = np.reshape([run.metrics["y"] for run in runs], (2, 5))
+    low, high = np.reshape(runs.values("y"), (2, 5))
     test = (
         stats.ttest_rel(low, high) if shares_seeds else stats.ttest_ind(low, high, equal_var=False)
     )
@@ -90,7 +90,7 @@ def test_two_values_get_the_t_test(shares_seeds):
 
 def test_shares_are_those_of_an_analysis_of_variance():
     runs = noisy(lambda a, b: a * b, SQUARE, 1)
-    table = pd.DataFrame([run.config["parameters"] | run.metrics for run in runs])
+    table = pd.DataFrame(point.config["parameters"] for point in runs.point).assign(**runs.metrics)
     a, b, cells = (
         table.groupby([*by]).y.transform("mean").var() / table.y.var() for by in ("a", "b", "ab")
     )
@@ -215,8 +215,8 @@ def test_setting_that_one_choice_lacks():
 
 def test_derived_value_is_no_factor():
     runs = noisy(lambda width: width, grid(width=[1, 2, 3]))
-    for run in runs:
-        run.config["parameters"]["n"] = run.config["parameters"]["width"] ** 2
+    for point in runs.points.values():
+        point.config["parameters"]["n"] = point.config["parameters"]["width"] ** 2
     assert findings(runs) == {"width": "rises"}
 
 
@@ -252,7 +252,10 @@ def test_named_metrics_come_in_the_order_of_the_question():
 
 def test_names_two_points_and_a_baseline_get_verdicts():
     runs = noisy(lambda a: a, grid(a=range(3)))
-    named = [record("xyz"[r.point_index], r.replicate, r.metrics, config=r.config) for r in runs]
+    named = [
+        record("xyz"[r.point.index], r.replicate, r.metrics, config=r.point.config)
+        for r in rows_of(runs)
+    ]
     assert report_of(runs, with_verdicts=True).is_sweep
     for own, baseline in ((named, None), (runs[:10], None), (runs, "a-1")):
         assert "is higher in y" in said(own, with_verdicts=True, baseline=baseline)

@@ -1,7 +1,5 @@
 """A batch is one measurement, and times from different commands get a caution."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 
@@ -16,7 +14,7 @@ from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from tests.support.commands.inline import run_inline
 from tests.support.statistics.hall import both_tests
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, changed, record
 
 PRICED = Meanings(has_cost=True, cost_parts=("y", "cpu_seconds"))
 APART = "timed by different commands"
@@ -39,7 +37,7 @@ def timed(label, seconds, size=1, y=0, commands=None):
 
 def compared(runs, metric="wall_seconds", **options):
     labels = list(dict.fromkeys(run.label for run in runs))
-    return compare(runs, labels, Question(metrics=(f"{metric}:lower",), **options))
+    return compare(as_runs(runs), labels, Question(metrics=(f"{metric}:lower",), **options))
 
 
 @pytest.mark.parametrize("metric", [*RESOURCES, "cost"])
@@ -49,7 +47,7 @@ def test_one_batch_decides_nothing(metric):
     assert [c.verdict for c in report.verdicts.comparisons] == ["not tested"] * 2
     assert report.best[metric] == ["b", "c", "a"]
     assert "share one measurement" in answer_of(report).texts[0]
-    assert point_intervals(runs, "abc")[0][metric].ci_low is None
+    assert point_intervals(as_runs(runs), "abc")[0][metric].ci_low is None
     assert not compared(runs, metric, one_at_a_time=("k",)).tornados[0].is_clear
 
 
@@ -62,7 +60,7 @@ def test_each_measurement_counts_once(size):
 
 
 def test_mean_is_that_of_the_runs():
-    found = point_intervals(timed("a", [2.0, 6.0], [3, 1]), "a")[0]["cpu_seconds"]
+    found = point_intervals(as_runs(timed("a", [2.0, 6.0], [3, 1])), "a")[0]["cpu_seconds"]
     assert (found.n, found.mean) == (2, 3)
 
 
@@ -73,7 +71,7 @@ def test_cost_keeps_a_difference_that_its_times_cannot_explain():
 
 def test_rounded_times_in_a_table_are_no_batch():
     runs = timed("a", [2.0, 3.0], 5) + timed("b", [5.0, 7.0], 5)
-    report = compared([replace(r, stored=Stored()) for r in runs])
+    report = compared([changed(r, stored=Stored()) for r in runs])
     assert report.verdicts.comparisons[0].found.n == 10
 
 

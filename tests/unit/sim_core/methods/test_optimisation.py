@@ -25,7 +25,7 @@ from quorumlab.sim_core.methods.search.trials import (
     trial_of,
 )
 from quorumlab.sim_core.settings.design import OptimiseConfig
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, record
 
 FACTORS = {
     "a": {"low": -2, "high": 2},
@@ -132,13 +132,14 @@ def test_trials_without_a_result_are_never_the_best():
     config = configured(metric="f1")
     aim = aimed(config)
     runs = [record("t1", r, {"f1": value}) for r, value in enumerate((0.5, 0.6, 1.0))]
-    good = trial_of(1, "t1", OPTIMUM, runs, aim, 2)
+    good = trial_of(1, "t1", OPTIMUM, as_runs(runs), aim, 2)
     assert good.value == pytest.approx(0.55), "the third replicate is not of the search"
     broken = [record("t2", 0, {"f1": 1.0}), record("t2", 1, {}, state="failed", error="it broke")]
-    failed = trial_of(2, "t2", (1.0, 1.0, 1, "y"), broken, aim, 2)
+    failed = trial_of(2, "t2", (1.0, 1.0, 1, "y"), as_runs(broken), aim, 2)
     assert failed.value is None
     assert "it broke" in failed.reason
-    undefined = trial_of(3, "t3", (0.0, 1.0, 1, "z"), [record("t3", 0, {"f1": None})], aim, 1)
+    without_value = as_runs([record("t3", 0, {"f1": None})])
+    undefined = trial_of(3, "t3", (0.0, 1.0, 1, "z"), without_value, aim, 1)
     outside = Trial(4, "start", (9.0, 1.0, 5, "x"), {}, 0.1)
     trials = [good, failed, undefined, outside]
     assert best_trial(trials, aim) == good

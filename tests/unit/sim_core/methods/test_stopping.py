@@ -11,7 +11,7 @@ from pydantic import ValidationError
 from quorumlab.sim_core.methods.until.stopping import counts_so_far, stops_of
 from quorumlab.sim_core.results.means.intervals import interval
 from quorumlab.sim_core.settings.design import UntilConfig
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, record
 
 F1 = UntilConfig(metrics=("f1",), half_width=0.1, maximum=9)
 BATCH = 3
@@ -20,16 +20,16 @@ BATCH = 3
 def rows(values: list[float | None], point: int = 0):
     """Return runs as the ledger gives them; None is a run without a result."""
     return [
-        record("a", r, {}, point_index=point, state="pending")
+        record("ab"[point], r, {}, point_index=point, state="pending")
         if v is None
-        else record("a", r, {"f1": v}, point_index=point)
+        else record("ab"[point], r, {"f1": v}, point_index=point)
         for r, v in enumerate(values)
     ]
 
 
 def stopping_count(values: list[float], until: UntilConfig = F1, batch: int = BATCH) -> int:
     """Return with how many replicates a point stops, of which `maximum` are given."""
-    return counts_so_far(rows(values), 1, until, batch)[0]
+    return counts_so_far(as_runs(rows(values)), 1, until, batch)[0]
 
 
 @pytest.mark.parametrize(
@@ -54,22 +54,24 @@ def test_rule_is_checked_after_whole_steps_until_the_maximum():
 def test_point_without_a_mean_gets_no_more_replicates_and_is_not_precise(name, n_replicates):
     until = UntilConfig(metrics=(name,), half_width=0.1, maximum=9)
     values = [None, 0.45, 0.55, 0.5, 0.5, 0.5][:n_replicates]
-    runs = [record("a", r, {name: value, "other": 1.0}) for r, value in enumerate(values)]
+    runs = as_runs(record("a", r, {name: value, "other": 1.0}) for r, value in enumerate(values))
     assert counts_so_far(runs, 1, until, BATCH) == [n_replicates]
     assert stops_of(runs, ["a"], until, BATCH)["a"].reached == (name != "f1")
 
 
 def test_every_metric_has_to_be_narrow():
     both = F1.model_copy(update={"metrics": ("f1", "recall")})
-    found = [record("a", r, {"f1": 0.5, "recall": r % 2}) for r in range(9)]
+    found = as_runs(record("a", r, {"f1": 0.5, "recall": r % 2}) for r in range(9))
     assert counts_so_far(found, 1, both, BATCH) == [9]
 
 
 def test_decision_ignores_the_order_of_completion_and_later_replicates():
     found = rows([0.0, 1.0, 0.5, 0.5, 0.5])
-    assert counts_so_far(found, 1, F1, BATCH) == counts_so_far(found[::-1], 1, F1, BATCH) == [6]
+    runs = as_runs(found)
+    assert counts_so_far(runs, 1, F1, BATCH) == counts_so_far(runs[::-1], 1, F1, BATCH) == [6]
     later = [record("a", r, {"f1": 0.5}) for r in (6, 7)]
-    assert counts_so_far([*found, *later], 1, F1, BATCH) == [6], "replicate 5 has no result yet"
+    runs = as_runs(found + later)
+    assert counts_so_far(runs, 1, F1, BATCH) == [6], "replicate 5 has no result yet"
 
 
 def test_interruption_does_not_change_the_number_of_replicates():
@@ -78,7 +80,7 @@ def test_interruption_does_not_change_the_number_of_replicates():
     for done in range(len(values) + 1):
         n = 0
         known = rows(values[:done])
-        while (more := counts_so_far(known, 1, F1, BATCH)[0]) != n:
+        while (more := counts_so_far(as_runs(known), 1, F1, BATCH)[0]) != n:
             n = more
             known = rows(values[:n])
         assert n == whole
@@ -86,7 +88,7 @@ def test_interruption_does_not_change_the_number_of_replicates():
 
 def test_run_without_a_result_delays_its_point_only():
     found = [*rows([0.0, None, 1.0]), *rows([0.0, 1.0, 0.5], 1)]
-    assert counts_so_far(found, 2, F1, BATCH) == [3, 6]
+    assert counts_so_far(as_runs(found), 2, F1, BATCH) == [3, 6]
 
 
 @pytest.mark.parametrize(

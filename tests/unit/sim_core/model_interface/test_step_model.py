@@ -65,7 +65,7 @@ def test_resumed_runs_equal_a_plain_loop(tmp_path, tank):
     assert [run.resumed_from_step for run in runs_with_work(resumed)] == [4, 4]
     assert heads(resumed) == heads(whole)
     steps = load("e", workspace=tmp_path).steps
-    for run in resumed.results.records:
+    for run in resumed.results.all_runs.each():
         rows = by_hand(tank, 7, run.replicate, 9)
         for name in rows[0]:
             expected = np.array([row[name] for row in rows], dtype=float)
@@ -90,7 +90,7 @@ def test_what_cannot_be_stored_is_named(tmp_path, tank, state, metrics, message)
     answers = iter(metrics)
     tank.first_state, tank.step = lambda *_: state, lambda *_: next(answers)
     outcome = run_inline(tmp_path, *TANK[:2], "experiment.replicates=1", "simulation.steps=2")
-    assert message in outcome.results.records[0].error
+    assert message in outcome.results.all_runs.error[0]
 
 
 @pytest.mark.parametrize("change", ["self.calls += 1", "self.seen.append(1)", "self.new = 1"])
@@ -98,7 +98,7 @@ def test_state_in_the_model_itself_is_refused(tmp_path, tank, change):
     tank.calls, tank.seen = 0, []
     tank.step = lambda *_: exec(change, {"self": tank}) or {"x": 1}
     outcome = run_inline(tmp_path, *TANK)
-    assert "the model has changed self." in outcome.results.records[0].error
+    assert "the model has changed self." in outcome.results.all_runs.error[0]
 
 
 def test_model_that_reads_its_horizon_must_say_so_and_is_not_extended(tmp_path, tank):
@@ -108,13 +108,13 @@ def test_model_that_reads_its_horizon_must_say_so_and_is_not_extended(tmp_path, 
 
     tank.first_state, tank.step = lambda *_: {"done": 0.0}, step
     refused = run_inline(tmp_path / "refused", *TANK, "simulation.steps=4")
-    assert "reads_horizon = True" in refused.results.records[0].error
+    assert "reads_horizon = True" in refused.results.all_runs.error[0]
     tank.reads_horizon = True
     run_inline(tmp_path, *TANK, "simulation.steps=4")
     with pytest.raises(ExperimentConflict, match="cannot get more steps"):
         run_inline(tmp_path, *TANK, "simulation.steps=8")
     longer = run_inline(tmp_path, *TANK[::2], "experiment.name=longer", "simulation.steps=8")
-    assert [run.metrics["done"] for run in longer.results.records] == [1, 1]
+    assert [run.metrics["done"] for run in longer.results.all_runs.each()] == [1, 1]
 
 
 @pytest.mark.usefixtures("tank")

@@ -5,18 +5,19 @@ import math
 import pytest
 
 from quorumlab.sim_core.results.columns import Column, Kind, named
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import objects
+from tests.support.statistics.run_records import as_runs, record
 
-RUNS = [RunRecord("a", "a", {}), RunRecord("b", "b", {}, state="failed")]
+RUNS = as_runs([record("a", 0, {}), record("b", 0, {}, state="failed")])
 
 
 def column(kind, value, key="parameters.n"):
     """Return a column `n`. In the failed run, its value differs from that of other kinds."""
-    return Column(kind, "n", lambda run: value if run.state == "finished" else kind, key)
+    return Column(kind, "n", objects([value, kind]), key)
 
 
 def values(*columns, taken=()):
-    return [(name, each.read(RUNS[0])) for name, each in named(columns, RUNS, taken).items()]
+    return [(name, each.values[0]) for name, each in named(columns, RUNS, taken).items()]
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ def read(table, **named):
 
 
 def runs_of(table, **named):
-    return [(run.label, run.seed, run.metrics) for run in read(table, **named).runs]
+    return [(run.label, run.seed, run.metrics) for run in read(table, **named).runs.each()]
 
 
 def lines(rows):
@@ -54,7 +54,7 @@ def test_column_that_numbers_the_rows_changes_no_run(layout, heading, start):
 @pytest.mark.parametrize("heading", ["rownames", "...1", "Row.names", "level_0", "Sr. No.", "Nr"])
 def test_row_names_may_have_gaps_and_any_order(heading):
     found = read(numbered(PLAIN, heading, [7, 3, 40, 1, 5, 12, 9, 30, 2, 8, 21, 6]))
-    assert [run.metrics for run in found.runs] == [{"weight": x} for x in PLAIN["weight"]]
+    assert [run.metrics for run in found.runs.each()] == [{"weight": x} for x in PLAIN["weight"]]
     assert f"{heading} numbers the rows" in str(found.notes)
 
 
@@ -75,7 +75,7 @@ def test_only_result_that_looks_like_a_counter_is_offered(heading):
     with pytest.raises(UserError, match=f"--metric {heading} --point gate"):
         read(frame)
     found = read(frame, metrics=(heading,), points=("gate",))
-    assert [run.metrics[heading] for run in found.runs] == [3, 4, 5, 6, 7, 8]
+    assert [run.metrics[heading] for run in found.runs.each()] == [3, 4, 5, 6, 7, 8]
 
 
 def grid(**loops):
@@ -101,8 +101,8 @@ def test_empty_cell_of_a_setting_is_the_value_none(case):
     frame = WITH_NONE[case]
     found = read(frame, points=("depth",)) if case == "shuffled" else read(frame)
     expected = frame["depth"].map(str) if "text" in case else frame["depth"]
-    assert [run.point["depth"] for run in found.runs] == expected.tolist()
-    assert [run.metrics["score"] for run in found.runs] == frame["score"].tolist()
+    assert [run.point.values["depth"] for run in found.runs.each()] == expected.tolist()
+    assert [run.metrics["score"] for run in found.runs.each()] == frame["score"].tolist()
     assert "an empty cell of depth is the value None" in found.notes
 
 
@@ -113,7 +113,7 @@ def test_none_as_the_only_setting_of_a_cross_validation_is_no_parent():
 
 def test_failed_run_with_none_counts_as_missing():
     frame = WITH_NONE["last"].assign(status=["finished"] * 11 + ["failed"])
-    assert [(run.label, run.state) for run in read(frame).runs][-1] == ("None", "failed")
+    assert [(run.label, run.state) for run in read(frame).runs.each()][-1] == ("None", "failed")
 
 
 @pytest.mark.parametrize(
@@ -160,7 +160,7 @@ def test_infinity_is_a_number_as_a_setting_and_as_a_result():
     frame.loc[0, "score"] = np.inf
     found = read(frame, points=("depth",)).runs
     assert [
-        [run.point["depth"], run.metrics["score"]] for run in found
+        [run.point.values["depth"], run.metrics["score"]] for run in found.each()
     ] == frame.to_numpy().tolist()
 
 
@@ -168,7 +168,7 @@ def test_members_without_a_value_are_pointed_out():
     found = read(
         lines("p,run,van_id,x a,1,1,2 a,1,2, a,2,1,3 a,2,2,5 b,1,1,7 b,1,2,9 b,2,1,6 b,2,2,8")
     )
-    assert [run.metrics["x"] for run in found.runs] == [2, 4, 8, 7]
+    assert [run.metrics["x"] for run in found.runs.each()] == [2, 4, 8, 7]
     assert "x has no value in 1 of 8 rows, first in data row 2" in str(found.warnings[0])
 
 
@@ -255,7 +255,11 @@ def test_spreadsheet_of_behavior_space_is_its_table(is_new, every_step, statisti
     cells = cells_of(rows, delimiter=delimiter)
     expect_table_output(cells, every_step=every_step)
     found = results_of_table(cells, Request(metrics=("sheep",))).runs
-    assert [(run.label, run.metrics["sheep"]) for run in found] == [("2", 4), ("2", 8), ("5", 6)]
+    assert [(run.label, run.metrics["sheep"]) for run in found.each()] == [
+        ("2", 4),
+        ("2", 8),
+        ("5", 6),
+    ]
 
 
 @pytest.mark.parametrize("is_new", [False, True])
@@ -292,4 +296,4 @@ def test_length_of_runs_is_offered_if_there_is_no_reporter():
     with pytest.raises(UserError, match=r"--metric '\[step\]' --point food"):
         read(text)
     found = read(text, metrics=("[step]",), points=("food",)).runs
-    assert [run.metrics["[step]"] for run in found] == [40, 47, 70, 61]
+    assert [run.metrics["[step]"] for run in found.each()] == [40, 47, 70, 61]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache
 from html import unescape
@@ -24,31 +24,29 @@ from quorumlab.sim_core.figures.charts.browser import vega_script
 from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.tasks.report.drawing.study_figures import StudyFigures
 from quorumlab.tasks.report.origin import Origin
 from quorumlab.tasks.report.page import ReportData, write_report
 from quorumlab.tasks.report.templates import FOLDER
 from tests.support.statistics.figures import default_figures, drawn_defaults
-from tests.support.statistics.run_records import NETWORK
+from tests.support.statistics.run_records import as_runs, record
 
 HOSTILE = "<script>alert(1)</script>&\"'\n$\\frac{\x00"
 GRID = {f"{a}{b}": {"a": a, "b": b} for a in range(3) for b in "xy"}
 N_STEPS = 20
 
 
-def make_records(points: Mapping[str, Mapping[str, Any]]) -> list[RunRecord]:
+def make_records(points: Mapping[str, Mapping[str, Any]]) -> Runs:
     """Return three runs of each point, whose F1 differs from point to point."""
     noise = np.random.default_rng(1).normal(0, 0.005, (len(points), 3))
-    return [
-        RunRecord(
+    return as_runs(
+        record(
             run_id=f"{index}-{replicate}",
             point_index=index,
             label=label,
             point=dict(point),
             replicate=replicate,
-            seed=1,
-            state="finished",
             steps=N_STEPS,
             horizon=N_STEPS,
             metrics={
@@ -58,20 +56,19 @@ def make_records(points: Mapping[str, Mapping[str, Any]]) -> list[RunRecord]:
                 "false_confirmations": 1.0,
             },
             config=dict(point),
-            meanings=NETWORK,
         )
         for index, (label, point) in enumerate(points.items())
         for replicate in range(3)
-    ]
+    )
 
 
-def make_steps(records: Sequence[RunRecord]) -> list[pd.DataFrame]:
+def make_steps(records: Runs) -> list[pd.DataFrame]:
     columns = dict.fromkeys(
         ("honest_tp", "honest_fn", "true_confirmations", "false_confirmations"), 1
     )
     frames = [
         pd.DataFrame({"run_id": r.run_id, "label": r.label, "step": np.arange(N_STEPS), "f1": r.metrics["f1"], **columns})
-        for r in records
+        for r in records.each()
     ]  # fmt: skip
     return [pd.concat(frames, ignore_index=True)]
 
@@ -120,7 +117,7 @@ def test_long_curves_are_thinned_out() -> None:
 
 
 def test_one_replicate_has_figures_without_intervals() -> None:
-    records = [record for record in make_records(GRID) if record.replicate == 0]
+    records = make_records(GRID)[::3]  # the first replicate of each point
     report = compare(records, list(GRID), Question())
     found = default_figures(findings_of_points(list(GRID), records, report), records, make_steps)
     assert [each.tables[0].shows_intervals for each in found.values()] == [False, False]

@@ -26,7 +26,7 @@ def test_planted_share_of_malicious_nodes_is_recovered(tmp_path):
         "experiment.seed=9",
         "experiment.replicates=1",
     )
-    observed = pd.DataFrame([planted.results.records[0].metrics])[
+    observed = pd.DataFrame(planted.results.all_runs[:1].metrics)[
         ["false_confirmations", "messages_sent"]
     ]
     found = quorumlab.calibrate(*NETWORK, PRIOR, *SETTINGS, data=observed, runs=300, quiet=True)

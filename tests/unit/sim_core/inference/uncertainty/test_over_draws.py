@@ -1,7 +1,5 @@
 """Ranges, chances, shares and bands, against the formulas of linear models with normal inputs."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 from scipy import stats
@@ -17,7 +15,7 @@ from quorumlab.sim_core.inference.uncertainty.simultaneous import simultaneous_b
 from quorumlab.sim_core.results.means.intervals import point_intervals
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
-from tests.support.statistics.run_records import record, records
+from tests.support.statistics.run_records import as_runs, changed, record, records, rows_of
 
 
 def linear(n, seeds=1, noise=0.0):
@@ -29,7 +27,7 @@ def linear(n, seeds=1, noise=0.0):
             new = 97 + 3 * a + 4 * b + 9 * c + noise * rng.normal()
             runs.append(record("old", replicate, {"x": 100 + 9 * c, "gain": 0.0}, **own))
             runs.append(record("new", replicate, {"x": new, "gain": -1.0}, **own))
-    return runs
+    return as_runs(runs)
 
 
 def loss(sd):
@@ -68,7 +66,7 @@ def test_uncertain_comparison_is_neither_named_nor_counted_as_a_difference():
             values = u + rng.normal(size=3) + [0, 20 * k, 50 * k]
             metrics = dict(zip(("noise", "weak", "strong"), values.tolist(), strict=True))
             runs.append(record(label, draw, metrics, draw=draw, drawn={"u": u}))
-    texts = answer_of(compare(runs, labels, Question(over_draws=True)), limit=8).texts
+    texts = answer_of(compare(as_runs(runs), labels, Question(over_draws=True)), limit=8).texts
     assert texts[0] == "the points differ in weak and strong"
     # Five points differ from the baseline in two metrics, and eight of these get a sentence.
     assert "and 2 more differences and 5 more uncertain comparisons" in texts
@@ -98,7 +96,7 @@ def test_point_that_only_ever_ties_is_never_called_the_best():
         for label, x in {"none": 9, "some": 7, "all": 2}.items()
     ]
     question = Question(metrics=("x:lower",), over_draws=True)
-    (ranking,) = compare(runs, ["none", "some", "all"], question).rankings
+    (ranking,) = compare(as_runs(runs), ["none", "some", "all"], question).rankings
     assert of_ranking(ranking, PLAIN).claim.endswith(
         "the best in 80 % of draws. Several points tie in another 20 %"
     )
@@ -116,7 +114,9 @@ def test_two_directions_name_the_dominated_points():
         for k, (x, y) in means.items()
         for r in records(k, x=rng.normal(x, 0.1, 9), y=rng.normal(y, 0.1, 9))
     ]
-    texts = answer_of(compare(runs, list(means), Question(metrics=("x:lower", "y:lower")))).texts
+    texts = answer_of(
+        compare(as_runs(runs), list(means), Question(metrics=("x:lower", "y:lower")))
+    ).texts
     assert "bad is dominated: on average, good is at least as good in both x and y" in texts
     assert "cheap and good trade x against y" in texts
 
@@ -125,7 +125,9 @@ def test_two_directions_name_the_dominated_points():
 def test_point_is_called_dominated_only_if_a_difference_is_shown(gap, claims):
     noise, other = np.array([0.0, 4, -4, 2, -2]), np.array([3.0, -3, 1, -1, 0])
     runs = [*records("a", x=noise, y=noise), *records("b", x=other + gap, y=other + 0.1)]
-    texts = answer_of(compare(runs, ["a", "b"], Question(metrics=("x:lower", "y:lower")))).texts
+    texts = answer_of(
+        compare(as_runs(runs), ["a", "b"], Question(metrics=("x:lower", "y:lower")))
+    ).texts
     assert [text.partition(", but ")[2] for text in texts if "dominated" in text] == claims
 
 
@@ -176,7 +178,7 @@ def _priced(gains, costs):
         for k, (gain, cost) in enumerate(zip(gains.tolist(), costs.tolist(), strict=True))
     ]
     tradeoff = TradeOffConfig(cost="cost", effect="years:higher")
-    return compare(runs, "ab", Question(tradeoff=tradeoff, over_draws=True))
+    return compare(as_runs(runs), "ab", Question(tradeoff=tradeoff, over_draws=True))
 
 
 def test_means_and_ratios_over_draws_have_their_margins():
@@ -200,7 +202,8 @@ def test_interval_of_a_ratio_covers_it_and_is_open_without_a_clear_gain():
 
 def test_draws_that_are_still_to_come_do_not_count():
     runs = [
-        run if run.draw < 7 else replace(run, state="planned", metrics={}) for run in linear(100)
+        run if run.draw < 7 else changed(run, state="planned", metrics={})
+        for run in rows_of(linear(100))
     ]
-    report = compare(runs, ["old", "new"], Question(metrics=("x",), over_draws=True))
+    report = compare(as_runs(runs), ["old", "new"], Question(metrics=("x",), over_draws=True))
     assert "are over 7 draws" in " ".join(answer_of(report).notes)

@@ -17,7 +17,7 @@ from quorumlab.sim_core.results.series.steps_file import read_steps, write_steps
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from tests.support.commands.inline import run_inline
 from tests.support.own_models.scripted_model import install, scripted
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, record
 
 
 def frame(run, **series):
@@ -36,7 +36,7 @@ def curves(series, name="y", after_end=None, **changes):
         for n, values in enumerate(own)
     ]
     tables = [frame(run, **{name: values}) for run, values in runs]
-    aligned = AlignedRuns(lambda _: tables, [run for run, _ in runs], [name])
+    aligned = AlignedRuns(lambda _: tables, as_runs(run for run, _ in runs), [name])
     found = {label: own[name] for label, own in curves_of_points(aligned)}
     is_carried = name in aligned.extended
     return {

@@ -6,7 +6,7 @@ import pytest
 from scipy import stats
 
 from quorumlab.tasks.mlflow.contents.curves import step_curves, system_metrics
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, record
 
 
 def logged(curves, key):
@@ -19,7 +19,9 @@ def logged(curves, key):
 def test_curves_have_true_means_with_t_intervals_and_keep_their_ends_and_extremes(n_steps):
     values = np.random.default_rng(0).normal(size=(3, n_steps))
     runs = [record("a", n, {}, horizon=n_steps, steps=n_steps) for n in range(3)]
-    curves = step_curves(lambda _: frames_of(runs, values), runs, rows=33, of_points=True)["a"]
+    curves = step_curves(lambda _: frames_of(runs, values), as_runs(runs), rows=33, of_points=True)[
+        "a"
+    ]
     means = values.mean(axis=0)
     steps = list(logged(curves, "steps/y"))
     assert {0, n_steps - 1, means.argmin(), means.argmax()} <= set(steps)
@@ -37,7 +39,7 @@ def test_steps_with_an_infinite_run_have_no_mean(start, rows):
         pd.DataFrame({"run_id": run.run_id, "label": "a", "step": range(4), "y": own})
         for run, own in zip(runs, [[1.0] * 4, [*start, 2, 2], [3.0] * 4], strict=True)
     ]
-    curves = step_curves(lambda _: tables, runs, rows, of_points=True)["a"]
+    curves = step_curves(lambda _: tables, as_runs(runs), rows, of_points=True)["a"]
     assert logged(curves, "steps/y") == {2: 2, 3: 2}
     assert logged(curves, "steps/y_ci_low").keys() == {2, 3}
 
@@ -52,7 +54,7 @@ def frames_of(runs, values):
 def test_interval_counts_each_draw_once():
     values = np.random.default_rng(0).normal(size=(6, 2))
     runs = [record("a", n, {}, horizon=2, steps=2, draw=n // 2) for n in range(6)]
-    curves = step_curves(lambda _: frames_of(runs, values), runs, 2, of_points=True)["a"]
+    curves = step_curves(lambda _: frames_of(runs, values), as_runs(runs), 2, of_points=True)["a"]
     low, high = stats.ttest_1samp((values[::2] + values[1::2]) / 2, 0).confidence_interval()
     assert curves[0].table == pytest.approx(np.array([values.mean(axis=0), low, high]))
 
@@ -60,7 +62,7 @@ def test_interval_counts_each_draw_once():
 def test_curve_of_a_run_ends_with_the_run():
     values = [[1.0, 2.0], [3.0, 4.0, 5.0]]
     runs = [record("a", n, {}, horizon=3, steps=3, details={"length": 2 + n}) for n in range(2)]
-    curves = step_curves(lambda _: frames_of(runs, values), runs, 3, of_points=False)
+    curves = step_curves(lambda _: frames_of(runs, values), as_runs(runs), 3, of_points=False)
     assert [curves["a", run.run_id][0].table[0].tolist() for run in runs] == values
 
 
