@@ -93,7 +93,7 @@ class SweepMethod(Method):
             metrics = self._first_metrics(results)
             if not config.comparison.metrics:
                 metrics += results.reported.main_metrics
-            answer = with_withheld_means(self._description(results), results.records, metrics)
+            answer = with_withheld_means(self._description(results), results.all_runs, metrics)
             return replace(found, answer=answer)
         return found
 
