@@ -280,7 +280,7 @@ class PartsReader:
     def _take_pandas_series(self, series: Any, path: Path) -> None:
         has_labels = series.index.dtype.kind in "ObU" and all(map(_is_key, series.index))
         if not self._has_series:
-            if has_labels and series.index.is_unique:
+            if (has_labels or not path) and series.index.is_unique:
                 self._take_fields(list(series.items()), series, path)
             else:
                 self._take_data(series, path)

@@ -15,7 +15,7 @@ from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_process import protocol
 from quorumlab.sim_core.model_process.checkpoints import state_file
-from quorumlab.sim_core.model_process.reading import kept_tables, leaves, text
+from quorumlab.sim_core.model_process.reading import forms, kept_tables, parts, text
 from quorumlab.sim_core.runs import run_row
 from quorumlab.sim_core.runs.points import designs
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig
@@ -77,7 +77,12 @@ def test_page_has_the_limits_of_the_code() -> None:
             MAX_ENDS,
         ],
         "The file that `collect.file` names": [text.MAX_TEXT_BYTES],
-        "The result that a run returns": [leaves.MAX_DEPTH, leaves.MAX_NESTED, leaves.MAX_SERIES],
+        "The result that a run returns": [
+            parts.MAX_KEYS,
+            parts.MAX_SERIES,
+            forms.MAX_COLUMNS,
+            parts.MAX_DEPTH,
+        ],
         "The outputs that the workspace keeps": [outputs.MAX_SMALL_BYTES, delivery.MAX_LARGE_BYTES],
         "Each worker's private copy of the project": [layout.MAX_ENTRIES, layout.MAX_BYTES],
         "The tables of a run": [kept_tables.MAX_TABLES, kept_tables.MAX_TABLE_BYTES * 3 // 4],

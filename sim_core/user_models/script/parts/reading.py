@@ -87,9 +87,13 @@ def parts(thing: Any, name: str) -> Iterator[tuple[Any, Any]]:
     first = name.partition(".")[0]
     if hasattr(kind, "items"):
         yield from thing.items()
-        if hasattr(kind, "iloc") and thing.shape[1:] == (2,):  # names and values
-            yield from zip(thing.iloc[:, 0], thing.iloc[:, 1])
+        if hasattr(kind, "iloc"):
+            index = thing.index
+            yield from ((key or "index", index.get_level_values(key)) for key in index.names)
+        yield from labelled_cells(thing)
         return
+    if kind is list and thing and all(isinstance(row, dict) for row in thing):
+        yield from labelled_cells({key: [row.get(key) for row in thing] for key in thing[0]})
     if kind is tuple:
         yield from enumerate(thing)
     for method in ("model_dump", "to_pydict", "to_dict"):
@@ -98,6 +102,18 @@ def parts(thing: Any, name: str) -> Iterator[tuple[Any, Any]]:
     if hasattr(kind, first) or first in getattr(thing, "__dict__", ()):
         with contextlib.suppress(ArithmeticError, AttributeError, LookupError, ValueError):
             yield first, getattr(thing, first)  # a property may have no value yet
+
+
+def labelled_cells(table: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the cells of a table whose first column has labels, by `LABEL` or `COLUMN.LABEL`."""
+    columns = {name: list(cells) for name, cells in table.items() if is_sequence(cells)}
+    for cells, totals in zip(columns.values(), getattr(table, "__dict__", {}).get("totals", ())):
+        cells.extend(totals)
+    labels = columns.pop(next(iter(columns), None), [])
+    for name, cells in columns.items():
+        for label, cell in zip(labels, cells):
+            if isinstance(label, str):
+                yield (f"{name}.{label}" if len(columns) > 1 else label), cell
 
 
 def is_sequence(thing: Any) -> bool:

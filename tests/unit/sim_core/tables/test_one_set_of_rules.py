@@ -7,7 +7,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.methods.calibration.data import observed_in
 from quorumlab.sim_core.model_process.protocol import Unusable
 from quorumlab.sim_core.model_process.reading.report import Report
-from quorumlab.sim_core.model_process.reading.tables import csv_columns, csv_table
+from quorumlab.sim_core.model_process.reading.tables import csv_columns
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.cells import cells_of_frame, cells_of_rows
@@ -19,7 +19,7 @@ from tests.support.commands.inline import call
 @pytest.mark.parametrize("end", ["Total,5", "SUM:,5\nMean,2.5", "Gesamt,5\n,"])
 def test_totals_are_left_out_and_named(days, end):
     text, report = "day,cases\n{},2\n{},3\n".format(*days) + end, Report()
-    assert csv_columns(text, report)["cases"] == csv_table(text)["cases"] == [2, 3]
+    assert csv_columns(text, report)["cases"] == [2, 3]
     assert report.warnings[0]["subjects"][0] == end.partition(",")[0]
 
 
@@ -33,7 +33,7 @@ def test_totals_are_left_out_and_named(days, end):
     ],
 )
 def test_statistic_among_numbered_rows_is_no_value(text):
-    assert csv_columns(text, Report())["cost"] == csv_table(text)["cost"] == [10, 20]
+    assert csv_columns(text, Report())["cost"] == [10, 20]
     rows = [line.split(",") for line in text.splitlines()]
     assert cells_of_rows(rows, []).frame["cost"].tolist() == ["10", "20"]
 
@@ -61,11 +61,11 @@ def test_column_that_one_cell_spoils_is_named(cell, lost):
 
 def test_row_with_a_name_stays_a_metric():
     regions, summary = "at,n\nnorth,2\nsouth,3\nTotal,5", "what,n\ncount,9\nmean,3\nmax,4"
-    assert csv_columns(regions, Report()) == {"north": 2, "south": 3, "Total": 5}
-    assert csv_table(regions)["n"] == [2, 3]
-    assert csv_table(summary)["n"] == [9, 3, 4]
-    assert csv_table("policy,n,failed\nnone,5,0\nhalf,7,0\nmax,12,0")["n"] == [5, 7, 12]
-    assert csv_table("at,n\nnorth,5\nsouth,7\nMean,6\nTotal,12")["n"] == [5, 7]
+    assert Report().flatten(csv_columns(regions, Report())) == {"north": 2, "south": 3, "Total": 5}
+    assert csv_columns(regions, Report())["n"] == [2, 3]
+    assert csv_columns(summary, Report())["n"] == [9, 3, 4]
+    assert csv_columns("policy,n,failed\nnone,5,0\nhalf,7,0\nmax,12,0", Report())["n"] == [5, 7, 12]
+    assert csv_columns("at,n\nnorth,5\nsouth,7\nMean,6\nTotal,12", Report())["n"] == [5, 7]
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_both_readers_give_the_same_decimals_or_refuse(cells, numbers):
         with pytest.raises(UserError, match=cells[1]):
             numbers_of(pd.Series(cells), None)
     else:
-        assert csv_columns(text, Report())["cost"] == csv_table(text)["cost"] == numbers
+        assert csv_columns(text, Report())["cost"] == numbers
         assert numbers_of(pd.Series(cells), None).tolist() == numbers
 
 

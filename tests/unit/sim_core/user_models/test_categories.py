@@ -24,13 +24,20 @@ def test_strings_and_enums_are_kept_without_a_warning():
 
 
 @pytest.mark.parametrize("text", ["x" * 201, "two\nlines", "null\0", "\udc80"])
-def test_a_string_that_is_no_name_gets_a_warning(text):
+def test_string_that_is_no_name_is_shortened_and_stays_distinct(text):
     report = Report()
-    done = report.done(report.flatten({"log": text, "n": 1}))
-    assert "categories" not in done
-    assert [(each["code"], each["subjects"]) for each in done["warnings"]] == [
-        ("not-kept", ["log"])
-    ]
+    done = report.done(report.flatten({"log": text, "other": text + "!", "n": 1}))
+    log, other = done["categories"].values()
+    assert log != other
+    assert log.isprintable()
+    assert len(log) < 80
+    assert not done["warnings"]
+
+
+def test_shortened_string_has_no_part_of_a_word():
+    report = Report()
+    report.flatten({"log": "failed with the key " + "s3cr3t" * 40})
+    assert report.categories["log"].startswith("failed with the key ... #")
 
 
 class Ward:
@@ -67,7 +74,7 @@ def test_all_members_of_an_enum_are_counted_only_with_the_extra():
 
 
 def test_names_of_agents_are_not_counted():
-    _, done = stepped(Ward([["a", "a"], [f"name {n}" for n in range(30)]]), 2)
+    _, done = stepped(Ward([[f"name {n}" for n in range(30)]] * 2), 2)
     assert done["metrics"] == {}
     assert "states" not in done
     assert ("not-kept", ["people.state"]) in [(w["code"], w["subjects"]) for w in done["warnings"]]

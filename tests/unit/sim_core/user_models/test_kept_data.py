@@ -1,4 +1,4 @@
-"""Arrays, large dictionaries and other lists get a form in which a run can store them."""
+"""Arrays and other collections get a form in which a run can store them."""
 
 import copy
 import io
@@ -29,17 +29,32 @@ SAME = [
     np.zeros((0, 3)),
     np.zeros((2, 2), [("age", "i2"), ("größe", "f8")]),
     np.array([["S", "I"], ["R", "tötet"]]),
-    CUBE.tolist(),
-    (CUBE > 7).tolist(),
-    [(1, 2.5), (3, 4)],
-    [["S", "I"], ["R", "tötet"]],
-    list(CUBE.astype(np.int16)),
 ]
+HIDDEN = [[False, True]]
 CONVERTED = [
-    ([[1, None], [3, 4]], [[1, np.nan], [3, 4]]),
     (np.ma.masked_equal([[1, 2], [3, 4]], 2), [[1, np.nan], [3, 4]]),
-    (CUBE.astype(object), CUBE),
+    (np.ma.array([["S", "I"]], mask=HIDDEN), [["S", ""]]),
+    (np.ma.array([[1, 2]], "m8[s]", mask=HIDDEN), np.array([[1, "NaT"]], "m8[s]")),
 ]
+
+
+class Labelled:
+    """An array that has `to_dict` and `items` too, as that of xarray does."""
+
+    shape = CUBE.shape
+
+    def __array__(self, dtype=None, copy=None):
+        return CUBE
+
+    def __getitem__(self, place):
+        return CUBE[place]
+
+    def to_dict(self):
+        return {"data": CUBE.tolist()}
+
+
+class InMetres(Labelled):
+    units = "m"
 
 
 @pytest.mark.parametrize(("value", "expected"), [*zip(SAME, SAME, strict=True), *CONVERTED])
@@ -62,11 +77,18 @@ def tried(value, keep=None):
 @pytest.mark.parametrize(
     ("value", "expected"),
     [
-        ({f"c{i}": i / 2 for i in range(201)}, {"key": "c200", "value": 100.0}),
+        ({3: 0.5}, {"key": 3, "value": 0.5}),
         (Counter(range(300)), {"key": 299, "value": 1}),
         ({(i, -i): i for i in range(300)}, {"key": [299, -299], "value": 299}),
-        (pd.Series(range(300), [f"town{i}" for i in range(300)]), {"key": "town299", "value": 299}),
+        (
+            pd.Series(range(300), [f"town{i}" for i in range(300)]),
+            {"index": "town299", "value": 299},
+        ),
         (sparse.csr_array([[0, 0], [7, 0]]), {"row": 1, "column": 0, "value": 7}),
+        (sparse.dok_array([[0, 0], [7, 0]]), {"row": 1, "column": 0, "value": 7}),
+        (sparse.coo_array([[[0, 7]]]), {"row": 0, "column": 0, "axis_2": 1, "value": 7}),
+        ([[1, 2], [3, None]], {"value": [3, None]}),
+        (CUBE.astype(object), {"value": CUBE[1].tolist()}),
         ([[1], [2, 3]], {"value": [2, 3]}),
         ([[2**70, 1], [2, 3]], None),
         ({"b", "a"}, {"value": "b"}),
@@ -93,8 +115,19 @@ def test_column_of_a_table_is_not_stored_twice_but_its_namesake_is_stored():
     assert (list(done["records"]), list(done["data_bytes"])) == (["trips"], ["start"])
 
 
-def test_list_that_is_too_long_for_a_series_is_an_array():
-    assert tried({"x": np.zeros(1_000_001)})["data_bytes"] == {"x": 8_000_008}
+def test_array_is_recognised_before_a_record_and_keeps_its_unit_or_is_not_stored():
+    done = tried({"heat": Labelled(), "depth": InMetres()})
+    assert (done["metrics"], done["data_bytes"]) == ({"n": 1}, {"heat": CUBE.nbytes})
+    assert [each["subjects"] for each in done["warnings"]] == [["depth"]]
+
+
+@pytest.mark.parametrize(
+    ("value", "limit"),
+    [(np.zeros(1_000_001), "1,000,000"), (dict.fromkeys(map(str, range(10_001)), 1), "10,000")],
+)
+def test_run_fails_beyond_a_limit(value, limit):
+    with pytest.raises(Unusable, match=f"may have at most {limit}"):
+        tried({"x": value})
 
 
 @pytest.mark.parametrize(

@@ -114,7 +114,7 @@ def test_steps_keep_the_unit_of_the_first_across_a_checkpoint():
         ('[1] "wait: 2.5"\n[1] "busy:" "0.5"', {"wait": 2.5, "busy": 0.5}),
         ('[1] "wait 2.5"\r\n[1] "busy 0.5"\r\n', {"wait": 2.5, "busy": 0.5}),
         ("$wait\n[1] 2.5\n\n$busy\n[1] 0.5\n\n", {"wait": 2.5, "busy": 0.5, "result": 0.5}),
-        ("wait busy \n 2.5  0.5 \n", {"wait": 2.5, "busy": 0.5}),
+        ("wait busy \n 2.5  0.5 \n", {"wait": [2.5], "busy": [0.5]}),
         (" [1] 1.5 2.5\n [3]  NA 4.0\n", {"result": [1.5, 2.5, None, 4]}),
         ("  day  ill\n1   1  0.5\n2   2 30.0\n3   3  7.0\n", BY_NAME),
     ],
@@ -141,7 +141,7 @@ def test_what_numpy_saves_is_read(suffix, delimiter, has_header):
         ("Ill by day in town\n\nday   ill\n---   ---\n1 0.5\n2 30\n3 7", BY_NAME),
         ('"day" "ill"\n"1" 1 0.5\n"2" 2 30\n"3" 3 7\n', BY_NAME),
         (pd.DataFrame(BY_NAME).to_string(), BY_NAME),
-        ("ward wait busy\nnorth 1 2\nsouth 3 4", {"wait": {"north": 1, "south": 3}, "busy": {"north": 2, "south": 4}}),
+        ("ward wait busy\nnorth 1 2\nsouth 3 4", {"ward": ["north", "south"], "wait": [1, 3], "busy": [2, 4]}),
         ("0.5\n30\n7\n", {"result": ILL}),
         ("Result\n7\n", {"result": 7}),
         ("Simulation results\nwait 2.5\n", {"wait": 2.5}),
@@ -156,9 +156,10 @@ def test_names_are_for_the_columns_of_a_table_without_a_header(tmp_path, monkeyp
     monkeypatch.chdir(tmp_path)
     right, wrong = ResultFile("out.txt", ["day", "ill"]), ResultFile("out.txt", ["ill"])
     np.savetxt("out.txt", np.transpose([DAYS, ILL]))
-    assert right.read(Report()) == BY_NAME
+    right.metrics(report := Report())
+    assert report.series == BY_NAME
     with pytest.raises(Unusable, match=r"2 columns, but collect\.names has 1"):
-        wrong.read(Report())
+        wrong.metrics(Report())
     assert parse_file(b"1\n2\n", ".txt", Report(), ["ill"]) == {"ill": [1, 2]}
 
 
@@ -228,6 +229,6 @@ def test_table_after_named_values_is_read_too():
     assert parse_printed(text, Report()) == {"# size": 64, "T": [1.5, 3], "M": [0.9, 0.1]}
 
 
-def test_json_list_of_lists_gives_a_series_for_each():
-    found = parse_file(b"[[1, 2], [3]]", ".json", Report())
-    assert found == {"result.0": [1, 2], "result.1": [3]}
+def test_json_list_of_lists_takes_names():
+    found = parse_file(b"[[1, 2], [3]]", ".json", Report(), ["ill", "dead"])
+    assert found == {"ill": [1, 2], "dead": [3]}

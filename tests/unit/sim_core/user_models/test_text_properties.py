@@ -77,4 +77,4 @@ def test_deeply_nested_file_is_refused_by_its_key(
     file = ResultFile("out.json")
     Path("out.json").write_text("[" * 100_000 + "]" * 100_000)
     with pytest.raises(Unusable, match=r"collect\.file=out\.json is nested too deeply"):
-        file.read(Report())
+        file.metrics(Report())

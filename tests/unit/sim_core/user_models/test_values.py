@@ -43,8 +43,13 @@ def test_counts_by_category_keep_their_names():
 
 def test_quantiles_and_pairs_keep_their_names():
     assert Report().flatten(pd.Series([0, 4]).quantile([0.5, 0.75])) == {"0.5": 2, "0.75": 3}
-    assert Report().flatten({("a", 1): 2, "b": {("c", 3): 4}}) == {"('a', 1)": 2, "b.c.3": 4}
-    assert Report().flatten(pd.Series({0.5: 1, 7.5: 3}), has_series=True) == {"result": 3}
+    pairs = {("a", 1): 2, "b": {("c", 3): 4}}
+    assert Report().flatten(pairs, has_series=True) == {"('a', 1)": 2, "b.c.3": 4}
+
+
+def test_series_of_pandas_keeps_its_index():
+    (report := Report()).flatten(pd.Series({0.5: 1, 7.5: 3}), has_series=True)
+    assert report.series == {"result": [1, 3], "result.index": [0.5, 7.5]}
 
 
 def test_default_object_is_not_rebuilt_from_attributes_that_it_has_transformed():
@@ -61,8 +66,7 @@ def test_default_object_is_not_rebuilt_from_attributes_that_it_has_transformed()
     [
         Result(np.int64(2), np.float32(0.5)),
         pd.Series(BOTH),
-        pd.DataFrame(BOTH.items()),
-        pd.DataFrame([BOTH], index=["base"]),
+        pd.DataFrame([BOTH]),
         pd.DataFrame([{"wait": 9, "busy": 9}, BOTH]),
         [Result(9, 9), Result(2, 0.5)],
         {"wait": np.array([1, 3, 2]), "busy": 0.5, "grid": np.eye(2)},
@@ -99,7 +103,6 @@ def test_printed_number_is_read_whole_or_not_at_all(text, expected):
         b"\xef\xbb\xbfwait;busy\r\n2;0,5\r\n",
         b"wait\tbusy\n2\t0.5",
         b'"","wait","busy"\n"1",2,0.5',
-        b"# by my model\nmetric,value\nwait,2\nbusy,0.5",
         b"# wait,busy\n2.0e+00,5.0e-01",
         b"wait,2\nbusy,0.5",
         b"day,wait,busy\n2020-01-01T00:00Z,1,1\n2020-01-02T00:00Z,2,0.5",
@@ -110,7 +113,21 @@ def test_tables_of_common_writers_are_read(content):
     assert report.flatten(parse_file(content, ".csv", report), has_series=True) == BOTH
 
 
-@pytest.mark.parametrize("content", [b"", b"a,b\n", b"1,2\n3", b"a,a\n1,2", b"a,b\n1,2\n3"])
+def test_labelled_rows_give_cells_and_their_column():
+    text = b"# by my model\nmetric,value\nwait,2\nbusy,0.5"
+    report = Report()
+    assert report.flatten(parse_file(text, ".csv", report), has_series=True).items() >= BOTH.items()
+    assert report.series == {"value": [2, 0.5]}
+
+
+def test_file_with_only_a_header_is_an_empty_table():
+    report = Report()
+    found = report.flatten(parse_file(b"a,b\n", ".csv", report), has_series=True, has_data=True)
+    assert (found, report.empty) == ({}, {""})
+    assert report.returned_tables["result"].columns == {"a": [], "b": []}
+
+
+@pytest.mark.parametrize("content", [b"", b"1,2\n3", b"a,a\n1,2", b"a,b\n1,2\n3"])
 def test_incomplete_table_is_refused(content):
     with pytest.raises(ValueError, match="rows"):
         parse_file(content, ".csv", Report())

@@ -15,7 +15,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorumlab.sim_core.model_process.reading.kept_tables import Table, keep, tables_in
+from quorumlab.sim_core.model_process.reading.forms import Table
+from quorumlab.sim_core.model_process.reading.kept_tables import keep
 from quorumlab.sim_core.model_process.reading.report import Report
 from quorumlab.sim_core.runs.records.arrow import as_parquet, table_hash, table_of
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
@@ -28,6 +29,11 @@ NOON = datetime.fromisoformat("2020-03-01T12:00")
 class Trip:
     van: int
     to: str
+
+
+def tables_in(value):
+    (report := Report()).flatten(value, has_series=True, has_data=True)
+    return report.returned_tables.items()
 
 
 def stored(tables):
