@@ -53,9 +53,10 @@ def test_sentence_with_a_caution_stays():
         lacking = {"cost": None} if (seed, tills, speed) == (0, 1, 1) else {}
         return shop(seed, tills, speed) | lacking
 
-    assert "Caution: it has no mean at speed 1, tills 1" in " ".join(
-        " ".join(lines_of(findings_of(model))).split()
-    )
+    screen = " ".join(" ".join(lines_of(findings_of(model))).split())
+    assert "cost (if it has a value) rises with tills" in screen
+    assert "Caution: 1 of 45 runs has no finite value, at speed 1, tills 1" in screen
+    assert "cost has no mean at 1 point, where 1 of 5 runs has no value" in screen
 
 
 def test_what_only_costs_time_is_no_warning():

@@ -149,7 +149,7 @@ def test_trials_without_a_result_are_never_the_best():
 def test_trial_with_a_missing_value_fails_unless_the_aim_is_the_observed_mean():
     aim = aimed(configured(metric="f1"))
     values = [0.5, None, 0.7]
-    runs = [record("t", r, {"f1": v, "observed(f1)": v}) for r, v in enumerate(values)]
+    runs = as_runs(record("t", r, {"f1": v, "observed(f1)": v}) for r, v in enumerate(values))
     assert "observed(f1)" in trial_of(1, "t", OPTIMUM, runs, aim, 3).reason
     observed = aimed(configured(metric="observed(f1):higher"))
     assert trial_of(1, "t", OPTIMUM, runs, observed, 3).value == pytest.approx(0.6)

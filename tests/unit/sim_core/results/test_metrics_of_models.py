@@ -2,7 +2,6 @@
 
 import sqlite3
 from contextlib import closing
-from dataclasses import replace
 from math import inf, nan
 
 import numpy as np
@@ -22,6 +21,7 @@ from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
 from quorumlab.sim_core.text.doubts import Doubt
 from tests.support.commands.inline import run_inline
 from tests.support.own_models.scripted_model import install, scripted
+from tests.support.statistics.run_records import with_changes
 
 
 def verdicts(folder, *metrics):
@@ -77,7 +77,7 @@ def test_warnings_of_uncertain_inputs_are_inherited_unmerged(tmp_path, monkeypat
 def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch):
     install(monkeypatch, lambda _, n: {"wait": [2.0, inf, nan][n], "cost": 1.0})
     findings = run_inline(tmp_path, *scripted(), "++comparison.cost={wait: 3, cost: 1}").results
-    assert [record.metrics["cost"] for record in findings.records] == [7, inf, None]
+    assert [record.metrics["cost"] for record in findings.all_runs.each()] == [7, inf, None]
     assert findings.reported.main_metrics == ["wait", "metrics.cost", "cost"]
     assert findings.points[0]["cost"].mean == inf
     assert any("cost is infinite in 1 of 3 runs" in str(warning) for warning in findings.warnings)
@@ -100,9 +100,13 @@ def test_entries_without_a_table_are_refused_before_any_run(tmp_path, monkeypatc
     assert not (tmp_path / "ledger.db").exists()
 
 
-def test_expressions_come_from_stored_series(tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    ("after_end", "late"), [("null", [0, 2 + 1]), ("zero", [0, 2 + 1]), ("last", [5, 2 + 1 + 3])]
+)
+def test_expressions_come_from_stored_series(tmp_path, monkeypatch, after_end, late):
     install(monkeypatch, wave)
-    report = run_inline(tmp_path, *scripted(2, 4, steps=10, replicates=1)).comparison
+    overrides = scripted(2, 4, steps=10, replicates=1)
+    report = run_inline(tmp_path, *overrides, f"after_end={after_end}").comparison
     assert [each.metric for each in report.verdicts.comparisons] == ["max(ill)", "argmax(ill)"]
     peak = report.verdicts.comparisons[0]
     assert (peak.metric, peak.found.mean, peak.found.baseline_mean) == ("max(ill)", 4, 2)
@@ -110,13 +114,12 @@ def test_expressions_come_from_stored_series(tmp_path, monkeypatch):
         "max(ill)": [2, 4],
         "length": [3, 7],
         "mean(ill)": [4 / 3, 16 / 7],
-        "sum(ill[5:])": [5, 6],
+        "sum(ill[5:])": late,
         "first(ill>2)": [nan, 2],
     }
     results = load("e", workspace=tmp_path, metrics=list(expected))
     np.testing.assert_array_equal(results.runs[list(expected)].T, list(expected.values()))
     assert results.warnings == [
-        "sum(ill[5:]) carries the final state forward after an early stop in 2 of 2 runs",
         "first(ill>2) is undefined: no step meets the condition in 1 of 2 runs",
     ]
     assert results.compare(metrics=["argmax(ill)"])["difference"].tolist() == [2]
@@ -132,7 +135,8 @@ def test_the_network_has_expressions_and_checks_them_before_it_runs(tmp_path):
         run_inline(tmp_path, *small, "comparison.metrics=['sum(message_sent)']")
     assert not (tmp_path / "ledger.db").exists()
     outcome = run_inline(tmp_path, *small, "comparison.metrics=['sum(nodes_up[2:])',length]")
-    found = [(r.metrics["sum(nodes_up[2:])"], r.metrics["length"]) for r in outcome.results.records]
+    runs = outcome.results.all_runs
+    found = [(r.metrics["sum(nodes_up[2:])"], r.metrics["length"]) for r in runs.each()]
     assert found == [(80, 12)] * 2
     assert set(outcome.results.steps.columns[4:]) == set(registry.load_model("network").series)
 
@@ -215,6 +219,6 @@ def test_times_of_points_with_common_first_steps_are_compared_with_a_caution(tmp
 @pytest.mark.parametrize("value", [None, "lockdown", {"step": None}])
 def test_other_setting_named_intervention_brings_no_caution(tmp_path, monkeypatch, value):
     install(monkeypatch, rising("wait"))
-    records = run_inline(tmp_path, *scripted(0, 1)).results.records
-    changed = [replace(record, config={"intervention": value}) for record in records]
+    runs = run_inline(tmp_path, *scripted(0, 1)).results.all_runs
+    changed = with_changes(runs, config={"intervention": value})
     assert not list(resource_cautions(changed, "cpu_seconds"))

@@ -13,12 +13,12 @@ from scipy import stats
 from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.results.means.intervals import interval, point_intervals
-from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import steps_frame
-from quorumlab.sim_core.results.stored_runs import run_records
+from quorumlab.sim_core.results.stored_runs import read_runs
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, record
 
 MakeSpec = Callable[..., RunSpec]
 LABELS = ("zscore", "mahalanobis", "planned")
@@ -31,27 +31,30 @@ def specs(make_spec: MakeSpec) -> list[RunSpec]:
 
 
 @pytest.fixture
-def found(ledger: Ledger, specs: list[RunSpec], register: Any, execute: Any) -> list[RunRecord]:
-    """Return the records of two finished runs and one that has not started."""
+def found(ledger: Ledger, specs: list[RunSpec], register: Any, execute: Any) -> Runs:
+    """Return two finished runs and one that has not started."""
     register(ledger, *specs)
     for spec in specs[:2]:
         execute(ledger, spec)
-    return run_records(ledger, "experiment", LABELS, VALUES)
+    return read_runs(ledger, "experiment", LABELS, VALUES)
 
 
 def test_records_have_the_state_and_results_of_each_run(
-    found: list[RunRecord], specs: list[RunSpec], ledger: Ledger
+    found: Runs, specs: list[RunSpec], ledger: Ledger
 ):
-    assert [(r.label, r.point) for r in found] == list(zip(LABELS, VALUES, strict=True))
-    assert [r.state for r in found] == ["finished", "finished", "planned"]
-    assert [r.run_id for r in found] == [spec.run_key for spec in specs]
-    for one, spec in zip(found[:2], specs[:2], strict=True):
+    assert [(r.label, r.point.values) for r in found.each()] == list(
+        zip(LABELS, VALUES, strict=True)
+    )
+    assert list(found.state) == ["finished", "finished", "planned"]
+    assert list(found.run_id) == [spec.run_key for spec in specs]
+    *finished, planned = found.each()
+    for one, spec in zip(finished, specs[:2], strict=True):
         last = list(simulate(spec))[-1]
         assert one.stored.ledger_head == last.head.hex()
         assert one.metrics.items() >= last.metrics.items()
         assert one.stored.ledger_rows == ledger.row_counts({one.number: 12})[one.number]
         assert one.metrics["steps_per_minute"] == pytest.approx(720 / one.stored.wall_seconds)
-    assert (found[2].metrics, found[2].stored.ledger_head, found[2].stored.ledger_rows) == (
+    assert (planned.metrics, planned.stored.ledger_head, planned.stored.ledger_rows) == (
         {},
         None,
         0,
@@ -66,10 +69,11 @@ def test_longer_run_has_the_results_of_the_horizon_asked_for(
     execute(ledger, long)
     register(ledger, short, name="short")
     execute(ledger, short, "short")
-    (one,) = run_records(ledger, "short", ["a"], [{}])
+    runs = read_runs(ledger, "short", ["a"], [{}])
+    (one,) = runs.each()
     assert (one.steps, one.horizon, one.state) == (5, 5, "finished")
     assert one.stored.ledger_head == list(simulate(short))[-1].head.hex()
-    assert len(steps_frame(ledger, [one])) == 5
+    assert len(steps_frame(ledger, runs)) == 5
 
 
 @pytest.mark.usefixtures("found")
@@ -79,7 +83,8 @@ def test_records_of_quarantined_and_failed_runs_have_the_reason(
     ledger.quarantine("experiment", {ledger.runs_of("experiment")[0].id: "broken"})
     (claim,) = ledger.claim("experiment", [specs[2]]).claims
     ledger.fail(claim, "out of memory")
-    assert [(r.state, r.error) for r in run_records(ledger, "experiment", LABELS, VALUES)] == [
+    runs = read_runs(ledger, "experiment", LABELS, VALUES)
+    assert [(r.state, r.error) for r in runs.each()] == [
         ("quarantined", "broken"),
         ("finished", None),
         ("failed", "out of memory"),
@@ -92,19 +97,19 @@ def test_findings_have_all_runs_steps_and_the_cost(ledger: Ledger):
     prices = {"missed": 3.0, "benign_blocked": 0.5}
     ledger.set_experiment("experiment", points=described, config={"comparison": {"cost": prices}})
     findings = collect_results(ledger, "experiment")
-    assert [r.point for r in findings.records] == [{"x": label} for label in LABELS]
+    assert [point.values for point in findings.all_runs.point] == [{"x": label} for label in LABELS]
     assert [point["f1"].n for point in findings.points] == [1, 1, 0]
     assert len(findings.steps) == 24
-    metrics = findings.records[0].metrics
+    metrics = next(findings.all_runs.each()).metrics
     assert metrics["cost"] == 3 * metrics["missed"] + metrics["benign_blocked"] / 2 > 0
 
 
 def test_table_of_steps_has_the_metrics_and_ratios_of_the_model(
-    found: list[RunRecord], ledger: Ledger, make_model: Any
+    found: Runs, ledger: Ledger, make_model: Any
 ):
     frame = steps_frame(ledger, found)
     model = make_model()
-    mine = frame[frame["run_id"] == found[0].run_id]
+    mine = frame[frame["run_id"] == found.run_id[0]]
     for step in range(12):
         model.step()
         (expected,) = model.entries["metrics"]
@@ -139,6 +144,6 @@ def test_point_that_has_lost_a_run_has_no_mean():
         record("a", 1, {"f1": 0.7, "mcc": 0.1}, state="quarantined"),
         record("b", 0, {"f1": 0.9, "mcc": 0.2}, point_index=1),
     ]
-    first, second, third = point_intervals(runs, ["a", "b", "c"])
+    first, second, third = point_intervals(as_runs(runs), ["a", "b", "c"])
     assert (first["f1"].n, first["f1"].mean, first["mcc"].n) == (1, None, 0)
     assert (second["f1"].mean, second["mcc"].mean, third["f1"].n) == (0.9, 0.2, 0)

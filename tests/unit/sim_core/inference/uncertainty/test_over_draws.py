@@ -168,7 +168,8 @@ def test_simultaneous_band_covers_the_whole_curve(shape, n):
     ],
 )
 def test_expressions_within_a_run_that_stopped_early(text, value):
-    assert parse_expression(text).evaluate([1, 9, 2, 5], horizon=6) == pytest.approx(value)
+    found = parse_expression(text).evaluate([1, 9, 2, 5], after_end="last", planned_end=5)
+    assert found == pytest.approx(value)
 
 
 def _priced(gains, costs):

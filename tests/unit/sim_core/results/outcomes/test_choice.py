@@ -1,7 +1,5 @@
 """Each metric gets the outcomes that suit its course, and choosing them keeps the tests honest."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 
@@ -12,13 +10,14 @@ from quorumlab.sim_core.inference.significance.holm import holm_with_priority
 from quorumlab.sim_core.methods.sweep.wording import on_comparison
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 from tests.support.statistics.courses import LEVELS, SERIES, STEPS, T, rate, runs_with_series
+from tests.support.statistics.run_records import with_changes
 from tests.support.statistics.sweeps import chosen, grid, report_of, runs_of
 
 POINTS = grid(x=LEVELS)
 
 
 def names(runs):
-    return [outcome.name for outcome in runs[0].meanings.outcomes]
+    return [outcome.name for outcome in runs.meanings.outcomes]
 
 
 def said(runs, **question):
@@ -93,7 +92,7 @@ def test_inputs_come_last_and_weaken_no_test():
 
 def test_seed_is_an_input():
     runs = runs_of(lambda k, x: {"used": 70 + k, "y": x + k / 9}, POINTS)
-    runs = chosen([replace(run, model_seed=70 + run.replicate) for run in runs])
+    runs = chosen(runs.with_columns(model_seed=(70 + runs.replicate).tolist()))
     assert said(runs)[-1] == "used only repeats a setting"
 
 
@@ -101,7 +100,7 @@ def test_missing_values_get_their_share():
     runs = chosen(
         runs_of(lambda k, x: {"time": 9.0 * x + k if k >= 3 * x - 3 else None}, POINTS, 10)
     )
-    share = [run.metrics["missing(time)"] for run in runs]
+    share = runs.values("missing(time)")
     assert np.reshape(share, (4, 10)).mean(axis=1).tolist() == [0, 0.3, 0.6, 0.9]
     assert "the share of runs without a value of time rises with x (0 to 0.9)" in said(runs)[2]
 
@@ -109,7 +108,7 @@ def test_missing_values_get_their_share():
 @pytest.mark.parametrize("meanings", [Meanings({"y": Metric(unit="t")}), Meanings(named=("y",))])
 def test_metric_that_the_user_describes_or_names_keeps_its_meaning(meanings):
     runs = runs_of(lambda k, x: {"y": 0.0, "z": 0.0}, POINTS)
-    runs = [replace(run, horizon=STEPS, meanings=meanings) for run in runs]
+    runs = with_changes(runs, horizon=STEPS, meanings=meanings)
     series = [dict.fromkeys("yz", np.sin(T) * (k + 1)) for k in range(len(runs))]
     assert names(chosen(runs, series)) == ["y", "mean(z[100:])", "std(z[100:])"]
 
@@ -217,7 +216,8 @@ def test_time_of_a_peak_is_left_out_if_some_runs_never_rise():
     assert names(runs_with_series(outbreak, POINTS)) == ["max(ill)"]
 
 
-def test_runs_that_end_early_do_not_look_calm():
+@pytest.mark.parametrize("after_end", ["last", None])
+def test_runs_that_end_early_do_not_look_calm(after_end):
     rng, series = np.random.default_rng(1), []
 
     def last_values(k, x):
@@ -225,12 +225,11 @@ def test_runs_that_end_early_do_not_look_calm():
         return {"y": series[-1]["y"][-1]}
 
     runs = runs_of(last_values, POINTS)
-    pairs = zip(runs, series, strict=True)
-    runs = [replace(r, horizon=STEPS, details={"length": len(own["y"])}) for r, own in pairs]
-    runs = chosen(runs, series)
-    assert names(runs) == ["mean(y[100:])", "std(y)"]
-    assert min(run.metrics["std(y)"] for run in runs) > 0.7
-    assert "counts with its final value" in runs[0].meanings.notes[0]
+    runs = with_changes(runs, horizon=STEPS, meanings=Meanings(after_end=after_end))
+    runs = chosen(runs.with_columns(details=[{"length": len(own["y"])} for own in series]), series)
+    assert names(runs) == ["mean(y[100:])" if after_end else "mean(y)", "std(y)"]
+    assert runs.values("std(y)").min() > 0.7
+    assert ("counts with its final value" in " ".join(runs.meanings.notes)) == bool(after_end)
 
 
 @pytest.mark.parametrize("breaks_off", [True, False])

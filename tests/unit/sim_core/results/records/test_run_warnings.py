@@ -3,12 +3,9 @@
 import pytest
 
 from quorumlab.sim_core.model_process.reading.report import Report
-from quorumlab.sim_core.results.records.run_warnings import (
-    last_value_doubts,
-    run_warnings,
-)
+from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.text.doubts import Doubt
-from tests.support.statistics.run_records import record
+from tests.support.statistics.run_records import as_runs, record
 
 DROPPED = "Not kept, because they are not numbers, short strings, tables or arrays: {}."
 SERIES = (
@@ -28,7 +25,7 @@ def shown(*texts):
 
 
 def sentences(runs):
-    return list(map(str, run_warnings(runs)))
+    return list(map(str, run_warnings(as_runs(runs))))
 
 
 @pytest.mark.parametrize(
@@ -76,19 +73,17 @@ def test_runs_of_two_releases_give_one_warning():
     assert shown(b, c, old) == [DROPPED.format("b, c, a")]
 
 
-def test_last_value_has_its_code_in_any_release():
-    old, new = SERIES.format("a"), of_worker({"b": [1, 2]})
-    for stored in ([old], [new], [old, new], [old, SERIES.format("c")]):
-        runs = [record("a", 0, {"y": 2}, details={"warnings": stored})]
-        (doubt,) = last_value_doubts(runs)
-        assert doubt.code == "last-value"
-        assert run_warnings(runs) == []
+def test_stored_warning_that_a_name_is_a_last_value_is_not_shown():
+    plain = SERIES.format("a")
+    coded = Doubt("last-value", SERIES.format("{subjects}"), ("b",)).to_json()
+    for stored in ([plain], [coded], [plain, coded], [plain, SERIES.format("c")]):
+        assert shown(*stored) == []
 
 
-def test_added_warnings_stay_apart_and_details_have_sentences():
-    run = record("a", 0, {"y": 2}, details={"warnings": [of_worker({"a": b"data"})]})
-    run = run.with_warnings([Doubt.from_json(of_worker({name: b"data"})) for name in "bc"])
-    assert sentences([run]) == run.details["warnings"] == list(map(DROPPED.format, "abc"))
+def test_added_warnings_stay_apart():
+    runs = as_runs([record("a", 0, {"y": 2}, details={"warnings": [of_worker({"a": b"data"})]})])
+    runs = runs.with_warnings([Doubt.from_json(of_worker({name: b"data"})) for name in "bc"])
+    assert sentences(runs) == list(map(DROPPED.format, "abc"))
 
 
 def test_braces_in_plain_text_stay():
@@ -104,7 +99,7 @@ def test_stored_warnings_about_settings_are_still_shown():
 def test_identical_replicates_get_a_note_that_names_the_seed_only_if_there_is_none(gets_no_seed):
     details = {"seed_advice": "Pass {seed} in the command", "gets_no_seed": gets_no_seed}
     runs = [record("a", 0, {"y": 4.2}), record("a", 1, {"y": 4.2}, details=details)]
-    (note,) = run_warnings(runs)
+    (note,) = run_warnings(as_runs(runs))
     assert (note.is_note, "seed" in str(note)) == (True, gets_no_seed)
 
 

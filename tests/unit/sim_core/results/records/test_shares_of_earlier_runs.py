@@ -1,16 +1,17 @@
 """A run of an earlier release has not kept its categories, so its shares are missing."""
 
 from quorumlab.sim_core.results.records.categories import with_shares
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.runs import optional
 from quorumlab.sim_core.text.doubts import Doubt
+from tests.support.statistics.run_records import as_runs, record
 
 
 def run(metrics, **details):
-    return RunRecord("a", "base", {"n": 1.0} | metrics, steps=1, horizon=1, details=details)
+    return record("base", 0, {"n": 1.0} | metrics, details=details)
 
 
 def shares(runs, name):
-    return [each.metrics[name] for each in with_shares(runs, [name])]
+    return optional(with_shares(as_runs(runs), [name]).values(name))
 
 
 def test_a_dropped_string_is_missing_and_none_is_zero():

@@ -17,7 +17,7 @@ WAVE = [1, 2, 3, 3, 1, 2]  # stops after 6 of 10 steps
         ("mean(x)", 2),
         ("sum( x )", 12),
         ("argmax(x)", 2),
-        ("argmin(x[1:])", 4),
+        ("argmin(x[1:6])", 4),
         ("std(x[:1])", None),
         ("first(x>2)", 2),
         ("first(x >= 2)", 1),
@@ -28,17 +28,35 @@ WAVE = [1, 2, 3, 3, 1, 2]  # stops after 6 of 10 steps
         ("last(x[:3])", 3),
         ("sum(x>1)", 4),
         ("mean(x!=3)", 4 / 6),
-        ("sum(x[:])", 20),
-        ("mean(x[4:])", 11 / 6),
-        ("sum(x[8:500])", 4),
-        ("sum(x[-3:])", 6),
-        ("sum(x[:-8])", 3),
-        ("sum(x[10:])", None),
-        ("sum(x[3:3])", None),
+        ("sum(x[3:3])", 0),
+        ("mean(x[3:3])", None),
+        ("sum(x[10:])", 0),
+        ("x[10]", None),
     ],
 )
-def test_value_of_a_run_that_stopped_early(text, expected):
-    assert parse_expression(text).evaluate(WAVE, horizon=10) == expected
+@pytest.mark.parametrize("after_end", [None, "unknown", "last", "zero"])
+def test_value_of_a_run_that_stopped_early(text, expected, after_end):
+    assert parse_expression(text).evaluate(WAVE, after_end=after_end, planned_end=9) == expected
+
+
+@pytest.mark.parametrize(
+    ("text", "recorded", "last", "zero"),
+    [
+        ("sum(x[:])", 12, 20, 12),
+        ("mean(x[4:])", 3 / 2, 11 / 6, 3 / 6),
+        ("sum(x[8:500])", 0, 4, 0),
+        ("sum(x[-3:])", 6, 6, 0),
+        ("mean(x[-2:])", 3 / 2, 2, 0),
+        ("sum(x[:-8])", 0, 3, 3),
+        ("argmin(x[1:])", 4, 4, 6),
+        ("last(x[:]<3)", 5, 9, 9),
+        ("x[7]", None, 2, 0),
+        ("x[-1]", 2, 2, 0),
+    ],
+)
+def test_window_goes_on_after_the_end_only_by_a_rule(text, recorded, last, zero):
+    for rule, expected in {None: recorded, "unknown": recorded, "last": last, "zero": zero}.items():
+        assert parse_expression(text).evaluate(WAVE, after_end=rule, planned_end=9) == expected
 
 
 @pytest.mark.parametrize(
@@ -65,7 +83,8 @@ def test_gaps_extremes_and_series_without_a_horizon(text, values, expected):
 
 
 def test_a_sparse_series_is_carried_forward_at_its_own_pace():
-    found = parse_expression("mean(x[10:])").evaluate([9, 1, 5], steps=[0, 10, 20], horizon=41)
+    window = parse_expression("mean(x[10:])")
+    found = window.evaluate([9, 1, 5], [0, 10, 20], after_end="last", planned_end=40)
     assert found == (1 + 5 + 5 + 5) / 4
 
 
