@@ -98,9 +98,9 @@ class EndedRuns:
         """Runs of other points are left out."""
         self._is_lost = runs.is_lost
         by_label: dict[str, dict[Key, int]] = {label: {} for label in labels}
-        for row in np.flatnonzero(runs.has_ended).tolist():
-            if runs.label[row] in by_label:
-                by_label[runs.label[row]][runs.pairing[row]] = row
+        for row, (label, key) in enumerate(zip(runs.label, runs.pairing, strict=True)):
+            if label in by_label and runs.has_ended[row]:
+                by_label[label][key] = row
         known: dict[tuple[Key, ...], dict[Key, int]] = {}
         self._points: dict[str, tuple[Mapping[Key, int], Rows]] = {}
         for label, rows in by_label.items():

@@ -42,6 +42,7 @@ class Details(TypedDict, total=False):
     arrays: dict[str, Any]  # see `runs.records.stored.ArrayDescription`
     list_groups: list[dict[str, Any]]  # see `runs.records.stored.ListGroup`
     empty: list[str]  # the empty containers; "" is the whole result
+    tables_of_conditions: dict[str, Any]  # only of releases up to 0.9.0; see `earlier.results`
     table_columns: list[str]  # see `runs.records.stored.TABLE_COLUMNS`
 
     # Of the one run that is checked

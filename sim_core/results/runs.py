@@ -196,7 +196,7 @@ class Runs:
         """The number of each run's first stored step. It is 1 if step 0 stands for the initial state."""
         return np.array(self.detail("first_step", 0), dtype=np.intp)
 
-    @cached_property
+    @property  # if kept, it would be the largest column
     def pairing(self) -> list[tuple[int, int]]:
         """A key that is equal for runs with the same random numbers, wherever a given seed is listed."""
         runs = zip(self.point, self.seed, self.replicate.tolist(), strict=True)

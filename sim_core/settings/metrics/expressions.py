@@ -188,7 +188,8 @@ class Expression:
         def place(bound: float | None, default: float) -> float:
             if bound is None:
                 return default
-            return math.nextafter(end + bound, math.inf) if bound < 0 else bound
+            # The margin covers the rounding of a clock: 2.3 - 1 is less than 1.3.
+            return end + bound + 16 * math.ulp(abs(end) - bound) if bound < 0 else bound
 
         start, stop = self.window or (None, None)
         return place(start, -math.inf), place(stop, math.inf)
@@ -206,9 +207,10 @@ class Expression:
         interval = float(np.median(np.diff(at))) if len(at) > 1 else 1.0
         if interval <= 0:
             return [], []
+        slack = 0.0 if last.is_integer() and interval.is_integer() else 1e-6  # decimals are rounded
         first = math.floor((end - last) / interval) + 1
-        first = max(first, math.ceil((max(start, last) - last) / interval))
-        n_places = math.ceil((stop - last) / interval) - first
+        first = max(first, math.ceil((max(start, last) - last) / interval - slack))
+        n_places = math.ceil((stop - last) / interval - slack) - first
         places = [last + interval * first, last + interval * (first + n_places - 1)]
         return (
             (places, [n_places - 1, 1])

@@ -79,7 +79,8 @@ def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch
     findings = run_inline(tmp_path, *scripted(), "++comparison.cost={wait: 3, cost: 1}").results
     assert [record.metrics["cost"] for record in findings.all_runs.each()] == [7, inf, None]
     assert findings.reported.main_metrics == ["wait", "metrics.cost", "cost"]
-    assert findings.points[0]["cost"].mean == inf
+    assert findings.points[0]["cost"].mean is None
+    assert findings.with_runs(lambda runs: runs[:2]).points[0]["cost"].mean == inf
     assert any("cost is infinite in 1 of 3 runs" in str(warning) for warning in findings.warnings)
 
 

@@ -87,7 +87,7 @@ def test_unknown_names_are_refused(finished: Path, argv: list[str], named: str) 
     assert named in refusal(finished, *argv)
 
 
-def test_quarantined_runs_are_left_out_and_named(copied: Path) -> None:
+def test_quarantined_run_is_named_and_only_left_out_of_an_observed_mean(copied: Path) -> None:
     change(
         copied,
         "UPDATE run SET state = 'quarantined', error = 'one vote too many' "
@@ -96,7 +96,9 @@ def test_quarantined_runs_are_left_out_and_named(copied: Path) -> None:
     done = call("compare", "sweep", "--workspace", str(copied))
     assert "one vote too many" in done.out
     many = [c for c in compared(copied, "sweep")["comparisons"] if c["point"] == "many"]
-    assert {c["n"] for c in many} == {REPLICATES - 1}
+    assert {(c["verdict"], c["difference"]) for c in many} == {("undefined", None)}
+    observed = compared(copied, "sweep", "--metric", "observed(f1)")["comparisons"]
+    assert [c["n"] for c in observed if c["point"] == "many"] == [REPLICATES - 1]
 
 
 def test_other_versions_of_the_model_are_refused_unless_asked_for(copied: Path) -> None:

@@ -2,9 +2,12 @@
 
 import pytest
 
+from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.model_process.reading.report import Report
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.text.doubts import Doubt
+from tests.support.commands.inline import run_inline
+from tests.support.own_models.scripted_model import install, scripted
 from tests.support.statistics.run_records import as_runs, record
 
 DROPPED = "Not kept, because they are not numbers, short strings, tables or arrays: {}."
@@ -90,8 +93,9 @@ def test_braces_in_plain_text_stay():
     assert shown("pass {subjects}") == ["pass {subjects}"]
 
 
-def test_stored_warnings_about_settings_are_still_shown():
-    runs = [record("a", n, {"y": n + 2}, details={"doubts": DOUBTS}) for n in (0, 1)]
+def test_stored_warnings_about_settings_are_still_shown(tmp_path, monkeypatch):
+    install(monkeypatch, lambda _, n: Progress({"y": n + 2.0}, details={"doubts": DOUBTS}))
+    runs = run_inline(tmp_path, *scripted()).results.all_runs
     assert sentences(runs) == [f"{DOUBTS['parameters.a']} Likewise for parameters.b."]
 
 
