@@ -193,8 +193,9 @@ def with_courses(ledger: Ledger, runs: Runs) -> Runs:
                 mismatched.update([] if _ends_with(record, name, values) else [name])
     kept = with_steps - mismatched
     of_runs = (courses.get(number, {}) for number in runs.number.tolist())
+    none: dict[str, Course] = {}  # most runs are not in the sample, and share it
     return runs.with_columns(
-        courses=({name: each[name] for name in each.keys() & kept} for each in of_runs)
+        courses=({name: each[name] for name in each.keys() & kept} or none for each in of_runs)
     )
 
 
