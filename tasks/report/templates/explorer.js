@@ -63,7 +63,7 @@
     });
   }
 
-  // Returns the encodings of the colour. The legend has only the values that are drawn.
+  // Returns the encodings of the colour, for the curves that the view has.
   function colourOf(colors, curves, joined) {
     if (!colors.length) return page.no_colour;
     const isJoined = colors.length > 1;
@@ -79,6 +79,15 @@
       if (isJoined) found[name].title = colors.map((k) => page.factors[k].words).join(", ");
     }
     return found;
+  }
+
+  // The same as `Encodings.with_key`: the legend omits values without marks.
+  function withKey(encoding, rows) {
+    if (!encoding.scale?.domain || !encoding.legend) return encoding;
+    const marked = new Set(rows.filter((row) => row.mean !== null).map((row) => row[encoding.field]));
+    const values = encoding.scale.domain.filter((value) => marked.has(value));
+    if (values.length === encoding.scale.domain.length) return encoding;
+    return { ...encoding, legend: values.length ? { ...encoding.legend, values } : null };
   }
 
   // Returns a row for each mark, as `marks.py` does: the mean of its cells, or nothing if one has no value.
@@ -154,8 +163,9 @@
     const found = arrange(view);
     const curves = groupsOf(found.colors, found.cells);
     const joined = found.colors.length > 1 ? joinedNames(found.colors, curves) : [];
-    const colour = colourOf(found.colors, curves, joined);
     const rows = rowsOf(metric, view, found, curves, joined);
+    const colour = { ...colourOf(found.colors, curves, joined) };
+    for (const name of ["color", "dash"]) colour[name] = withKey(colour[name], rows);
     const x = page.factors[view.x];
     const panels = found.panels.map((k) => page.factors[k]);
     const used = page.factors.filter((_, k) => view.kind === "scatter" || [view.x, ...found.colors, ...found.panels].includes(k));
