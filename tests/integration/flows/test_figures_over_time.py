@@ -186,7 +186,7 @@ def test_default_figure_bands_and_mlflow_use_the_axis_of_a_series():
     assert only_log._default("over_time", "").figure.x == "log.day"
     bands = done.bands("log.ill")[["log.day", "p50"]]
     assert bands.to_numpy().tolist() == [[0, 1], [1.5, 3], [2.5, 5], [7, 2]]
-    curves = step_curves(lambda _: [done.steps], done._results.records, 100, of_points=True)
+    curves = step_curves(lambda _: [done.steps], done._results.all_runs, 100, of_points=True)
     logged = {
         each.keys[0]: dict(zip(each.steps, each.table[0], strict=True)) for each in curves["base"]
     }

@@ -112,7 +112,10 @@ def _of_own_model(study, key, run):
     numbers, moves, places = (
         [row[name] for row in run["series"]] for name in ("step", "move", "x")
     )
-    if numbers != list(range(study.steps)):
+    first = int(
+        study.project.has_steps
+    )  # a walk records no initial state, and a call has position 0
+    if numbers != list(range(first, first + study.steps)):
         yield f"has a series with the steps {numbers}"
         return
     if not all(0 <= move - right <= noise for move, right in zip(moves, by_hand, strict=True)):

@@ -33,7 +33,7 @@ def nested(rng: random.Random, hospital: Hospital = Hospital(floors=3)):
 
 def yields(k=1, seed=0):
     for day in range(3):
-        yield {"x": day * k * random.Random(seed).random()}
+        yield {"day": day, "x": day * k * random.Random(seed).random()}
 
 def writes(k=1, seed=0):
     with open("result.csv", "w") as file:

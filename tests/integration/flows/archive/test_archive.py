@@ -244,9 +244,10 @@ def test_methods_name_the_metrics_whose_comparisons_leave_runs_out():
     )
     write({"m.py": model})
     more = ("experiment.replicates=12", "output.tables=true", "isolation=none")
-    ran("-m", "--model", "m.py:f", "parameters.a=1,2", *more, name="e")
+    compared = "comparison.metrics=[whole,partial,'observed(partial)']"
+    ran("-m", "--model", "m.py:f", "parameters.a=1,2", compared, *more, name="e")
     text = Path("workspace/experiments/e/paper/methods.md").read_text()
-    assert "Runs without a finite value of partial were left out of its comparisons." in text
+    assert "a finite value of observed(partial) were left out of its comparisons." in text
 
 
 def test_report_and_methods_say_what_was_run(tmp_path):
