@@ -81,10 +81,10 @@ def assert_tables_have(folder, names, points):
 
 
 def exact_mean(values):
-    """Return the mean of the defined values, up to rounding. JSON has null for an infinite one."""
-    finite = [Fraction(value) for value in values if math.isfinite(value)]
-    if not finite or any(map(math.isinf, values)):
+    """Return the mean, up to rounding. JSON has null if a value is missing or infinite."""
+    if not all(map(math.isfinite, values)):
         return None
+    finite = list(map(Fraction, values))
     rounding = float(max(map(abs, finite))) * 1e-12 + 1e-323
     return pytest.approx(float(sum(finite) / len(finite)), abs=rounding, rel=0)
 

@@ -197,10 +197,10 @@ def faults(surface):
     return faults_of_report(surface, report_of(surface.runs))
 
 
-def faults_of_report(surface, report):
+def faults_of_report(surface, report, metric="y"):
     if report.sweep is None:
         return ["missed"] if _strong_factors(surface) else [], [], "no layout"
-    (response,) = (each for each in report.sweep.responses if each.metric == "y")
+    (response,) = (each for each in report.sweep.responses if each.metric == metric)
     found = description_of(report.sweep, response)
     claims = [claim for own in found.claims.values() for claim in own]
     false = [fault for claim in claims for fault in _faults_of(surface, claim)]

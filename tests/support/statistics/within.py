@@ -24,6 +24,8 @@ from tests.support.statistics.claims import draw, faults_of_report
 from tests.support.statistics.hall import both_tests
 
 GAPS = ("none", "at random", "on the highest seeds")
+OUTCOME = "seen"
+"""The mean of the rows that exist. `y` itself has no mean at a point that lacks one."""
 MODEL = """\
 inf = float("inf")
 ROWS = {rows!r}
@@ -65,6 +67,7 @@ def run_study(surface, rows, within, folder):
         f"experiment.seeds={sorted(set(rows['seed'].tolist()))}",
         model="model.py:model",
         within=within,
+        outcomes={OUTCOME: "observed(y)"},
         points={"grid": grid} if grid else None,
         name="study",
         workspace=folder / "workspace",
@@ -81,10 +84,14 @@ def wrong_numbers(results, rows, factors):
         yield "the points differ"
         return
     for label, key in keys.items():
-        if not math.isclose(results.means.loc[label, "y"], wide[key].mean()):
+        if not math.isclose(results.means.loc[label, OUTCOME], wide[key].mean()):
             yield f"mean of {label}"
+        if not np.isclose(
+            results.means.loc[label, "y"], wide[key].mean(skipna=False), equal_nan=True
+        ):
+            yield f"plain mean of {label}"
     baseline = next(iter(keys))
-    tests = results.compare(baseline, metrics=["y"])
+    tests = results.compare(baseline, metrics=[OUTCOME])
     if {*tests["point"]} != keys.keys() - {baseline}:
         yield "the compared points differ"
     for test in tests.itertuples():
@@ -105,7 +112,7 @@ def try_study(seed, folder):
     rows = rows_of(surface, GAPS[seed % len(GAPS)], rng)
     with chdir(folder):
         results = run_study(surface, rows, within, folder)
-        false, _, text = faults_of_report(surface, results._conclude().comparison)
+        false, _, text = faults_of_report(surface, results._conclude().comparison, OUTCOME)
         return list(wrong_numbers(results, rows, factors)), false, text
 
 
