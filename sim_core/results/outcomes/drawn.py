@@ -25,6 +25,7 @@ from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
+from quorumlab.sim_core.settings.metrics.expressions import last_of
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome, Statistic
 
@@ -131,13 +132,16 @@ def _lists_of(name: str, drawings: Sequence[Drawing], runs: Runs) -> list[str]:
 
 def _starts(runs: Runs, series: Sequence[str]) -> dict[str, Outcome]:
     """Return the first value of each series that a single point would describe by its last alone."""
-    meanings = runs.meanings
     if len(runs.points) > 1:
         return {}
+    chosen = [each for each in runs.meanings.outcomes if not (each.is_minor or each.is_given)]
     return {
-        name: Outcome(f"{name}[0]", name, words=f"the first value of {name}", detail="first value")
+        name: Outcome(
+            f"first({name})", name, words=f"the first value of {name}", detail="first value"
+        )
         for name in series
-        if [each for each in meanings.outcomes if each.metric == name] == [Outcome(name, name)]
+        if [each.name for each in chosen if each.metric == name]
+        in ([name], [last_of(name), f"mean({name})"])  # a plain list always gets its mean too
         and any(name in courses for courses in runs.courses)
     }
 

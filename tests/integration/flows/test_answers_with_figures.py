@@ -176,14 +176,34 @@ def test_distribution_of_a_list_stands_for_its_mean(trial, y):
     assert "sizes = 1" not in said
 
 
-def test_single_curve_is_described_by_both_its_ends():
-    model = "def run(seed=0):\n    return {'q': [90 + seed - k for k in range(30)], 'n': 3}"
-    study = "model: q.py:run\nexperiment: {seeds: [1, 3]}\nfigures: {f: {x: step, y: q}}"
-    write({"q.py": model, "conf/study/ends.yaml": study})
-    done = attempt("+study=ends", "experiment.name=ends", "output.tables=true")
-    first, last = (line for line in done.out.splitlines() if line.startswith("•"))
+FALLING = """
+def plain(seed=0):
+    return {"q": [90 + seed - k for k in range(30)], "n": 3}
+
+def clocked(seed=0):
+    return plain(seed) | {"year": list(range(2000, 2030))}
+
+class Stepped:
+    def __init__(self, seed=0):
+        self.q = 91 + seed
+    def step(self):
+        self.q -= 1
+        return {"q": self.q}
+"""
+
+
+@pytest.mark.parametrize(
+    ("model", "x", "more"),
+    [("plain", "step", ()), ("clocked", "year", ()), ("Stepped", "step", ["simulation.steps=30"])],
+    ids=["plain", "clocked", "stepped"],
+)
+def test_single_curve_is_described_by_both_its_ends(model, x, more):
+    study = f"model: q.py:{model}\nexperiment: {{seeds: [1, 3]}}\nfigures: {{f: {{x: {x}, y: q}}}}"
+    write({"q.py": FALLING, "conf/study/ends.yaml": study})
+    done = attempt("+study=ends", f"experiment.name={model}", "output.tables=true", *more)
+    first, last, *_ = (line for line in done.out.splitlines() if line.startswith("•"))
     assert "the first value of q is 92" in first
-    assert "q at the last step is 63" in last
+    assert re.search("(the last value of q|q at the last step) is 63", last)
 
 
 def test_named_outcome_comes_before_the_others_of_its_figure():
