@@ -8,7 +8,7 @@ is made only if every run allows it, so no name means one thing in some runs and
     an order in time, as printed lines do   its final value              the position
     at most one row, in a table             that value                   the position
     a few rows with distinct labels         nothing, but each cell has   the position
-    anything else                           nothing: see `last(NAME)`    the position, or an index of pandas
+    anything else                           nothing: see `last(NAME)`    its times, its index or the position
 """
 
 from __future__ import annotations
@@ -98,9 +98,10 @@ def _choose_for_series(groups: Sequence[ListGroup], choice: _Choice) -> None:
         clock = _common_clock(own)
         if clock is None and all(index in group.own_clocks for group in own):
             clock = index
-        if index is not None:
+        if index is not None and index not in by_series:
             choice.unnamed.add(index)
-        if (axis := clock or index) is not None and not own[0].counts_rows:
+        times = _first_common([[*group.clocks, *group.other_axes] for group in own], own)
+        if (axis := clock or times or index) is not None and not own[0].counts_rows:
             choice.axes[name] = axis
         if name in choice.columns:
             continue
@@ -112,11 +113,14 @@ def _choose_for_series(groups: Sequence[ListGroup], choice: _Choice) -> None:
 
 
 def _common_clock(groups: Sequence[ListGroup]) -> str | None:
-    """Return the first series that can be the clock in every run. Single rows do not show that."""
+    return _first_common([group.clocks for group in groups], groups)
+
+
+def _first_common(names: Sequence[Sequence[str]], groups: Sequence[ListGroup]) -> str | None:
+    """Return the first name that the group of every run has. Single rows do not show a clock."""
     if all(group.length == 1 for group in groups):
         return None
-    clocks = (name for name in groups[0].clocks if all(name in group.clocks for group in groups))
-    return next(clocks, None)
+    return next((name for name in names[0] if all(name in each for each in names)), None)
 
 
 def _with_own_names(stored: Collection[str]) -> frozenset[str]:

@@ -27,22 +27,32 @@ def is_clock_name(name: str) -> bool:
     return bool(PLAIN_NAME.fullmatch(name) or QUALIFIED_NAME.fullmatch(name))
 
 
-def possible_clocks(lists: Mapping[str, Sequence[float]]) -> list[str]:
-    """Return those of some equally long lists that are named like a time, and advance.
+def possible_axes(lists: Mapping[str, Sequence[float]]) -> list[str]:
+    """Return those of some equally long lists that are named like a time, and never fall.
 
     A name such as `busy_time` may also be that of a running total, so it counts only for the first list.
 
-    >>> possible_clocks({"ill": [1, 2], "busy_time": [1, 2], "day": [0, 7], "hour": [23, 0]})
+    >>> possible_axes({"ill": [1, 2], "busy_time": [1, 2], "day": [0, 7], "hour": [23, 0]})
     ['day']
     """
     return [
         name
         for place, (name, times) in enumerate(lists.items())
-        if (PLAIN_NAME.fullmatch(name) or (not place and is_clock_name(name))) and _advances(times)
+        if (PLAIN_NAME.fullmatch(name) or (not place and is_clock_name(name)))
+        and all(earlier <= later for earlier, later in zip(times, times[1:]))
     ]
 
 
-def _advances(times: Sequence[float]) -> bool:
-    """Return whether times never fall, and mostly differ. With several rows a day, the day is a condition."""
-    is_sorted = all(earlier <= later for earlier, later in zip(times, times[1:]))
-    return is_sorted and (len(times) < 3 or 2 * len(set(times)) > len(times))
+def is_clock(times: Sequence[float], *, has_strings: bool = False) -> bool:
+    """Return whether the rows at these times follow each other. Several rows a day stand side by side.
+
+    Events can be simultaneous too, as in a log before and after each change. But they follow no grid.
+
+    >>> is_clock([1, 2, 2, 3]), is_clock([1, 1, 2, 2]), is_clock(sorted([0, 0.3, 1.1, 1.2, 2.9] * 2))
+    (True, False, True)
+    """
+    distinct = list(dict.fromkeys(times))
+    if len(times) < 3 or 2 * len(distinct) > len(times):
+        return True
+    gaps = {f"{later - earlier:.6g}" for earlier, later in zip(distinct, distinct[1:])}
+    return not has_strings and len(gaps) > max(3, len(distinct) / 2)

@@ -29,7 +29,7 @@ from typing import Any
 
 from ..protocol import MISSING_CELLS, Unusable, Values
 from .categories import name_of
-from .clocks import is_clock_name, possible_clocks
+from .clocks import is_clock, is_clock_name, possible_axes
 from .forms import (
     MAX_NAMED_ROWS,
     Table,
@@ -66,6 +66,8 @@ class PartsReader:
         self._has_data = has_data
         self._whole_name = name
         self._metrics: Values = {}
+        self._times: dict[str, list[float]] = {}
+        """The lists that are named like a time, of any length."""
         self._siblings: dict[tuple[Path, int], Values] = {}
         """The descriptions of the lists outside tables, by their dictionary and their length."""
 
@@ -220,13 +222,18 @@ class PartsReader:
             self._found.units[name] = numbers[-1].unit
             numbers = list(map(float, numbers))
         self._add_metric(name, numbers[-1])
+        if is_clock_name(name):
+            self._times[name] = numbers
         if len(numbers) <= MAX_SERIES:
             self._found.series[name] = numbers
 
     def _add_group(self, group: Values) -> None:
         names = group.setdefault("series", [])
-        if len(names) > 1 and group["length"] <= MAX_SERIES:
-            group["clocks"] = possible_clocks({name: self._found.series[name] for name in names})
+        if len(names) > 1:
+            axes = possible_axes({name: self._times.get(name, ()) for name in names})
+            has_strings = bool(group.get("strings"))
+            clocks = [name for name in axes if is_clock(self._times[name], has_strings=has_strings)]
+            group |= {"clocks": clocks, "other_axes": [name for name in axes if name not in clocks]}
         self._found.list_groups.append(group)
 
     def _kept(self, table: Table, path: Path) -> Values:
@@ -253,15 +260,25 @@ class PartsReader:
 
     def _take_columns(self, table: Table, path: Path) -> Values:
         """Keep the numeric columns as series, and the strings of a single row as categories."""
-        group: Values = {"series": [], "strings": [], "columns": {}, "categories": []}
+        group: Values = {
+            "series": [],
+            "strings": [],
+            "columns": {},
+            "categories": [],
+            "indexes": {},
+        }
+        index = None
         for key, cells in table.columns.items():
             name = ".".join((*path, name_of_key(key)))
-            if key in table.unnamed:
-                continue
-            if (numbers := _numbers_in(cells)) is not None:
+            is_index = table.levels == [key]
+            if (is_index or key not in table.unnamed) and (numbers := _numbers_in(cells)):
                 self._add_series(name, numbers)
-                group["series"].append(name)
+                index = name if is_index else index
+                group["series"] += [] if key in table.unnamed else [name]
+                group["indexes"].update({name: index} if index else {})
                 group["columns"].update({name: str(key)} if len(numbers) > MAX_SERIES else {})
+            elif key in table.unnamed:
+                continue
             elif len(path) < MAX_DEPTH and (inner := table_of(list(cells))) is not None:
                 group["series"] += self._take_columns(inner, (*path, name_of_key(key)))["series"]
             elif len(cells) == 1 and self._take_scalar(cells[0], name):
@@ -305,7 +322,7 @@ class PartsReader:
                 index_name = f"{name}.{table.levels[0]}"
                 self._add_series(index_name, places)
                 siblings.setdefault("indexes", {})[name] = index_name
-                if not table.unnamed and possible_clocks({index_name: places}):
+                if not table.unnamed and possible_axes({index_name: places}) and is_clock(places):
                     siblings.setdefault("own_clocks", []).append(index_name)
 
     def _take_table_of_step(self, value: Any, path: Path) -> None:
@@ -323,10 +340,16 @@ class PartsReader:
             cells = {name_of_key(key): each[0] for key, each in columns if key not in table.unnamed}
         by_label = None if table is None else cells_by_label(_with_totals(table, value))
         earlier = self._found.metrics_of_tables.setdefault(name, {})
+        if cells is not None and by_label is not None and "labels" not in earlier:
+            # One row does not show that its first column has labels. If more come, this step is lacking.
+            earlier.setdefault("skipped", set()).update(".".join((*path, key)) for key in by_label)
+            by_label = {}
+        elif by_label:
+            self._found.table_columns.update(earlier.pop("skipped", ()))
         for form, found in (("row", cells), ("labels", by_label)):
             if found is None and (table is None or table.n_rows):
                 self._found.table_columns.update(earlier.get(form, ()))
-            elif found is not None and (form == "row" or cells is None or form in earlier):
+            elif found:
                 earlier.setdefault(form, set()).update(self._take_cells(found, path)["cells"])
         if cells is None and table is not None and table.n_rows:
             self._found.table_columns.update(".".join((*path, str(key))) for key in table.columns)

@@ -106,8 +106,11 @@ class Report(FoundParts):
         return reader.metrics_of(value)
 
     def has_table_with(self, name: str) -> bool:
-        """Return whether a name leads through the name of a table, or of one of its columns."""
-        kept = [f".{k}." for table, each in self.records.items() for k in (table, *each["columns"])]
+        """Return whether a name leads through the name of a table, or of a column that was collected."""
+        if any(f"{name}.".startswith(f"{table}.") for table in self.records):
+            return True
+        collected = {k: each for k, each in self.records.items() if k not in self.returned_tables}
+        kept = [f".{k}." for table, each in collected.items() for k in (table, *each["columns"])]
         kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
         return any(each in f".{name}." for each in kept)
 

@@ -282,10 +282,9 @@ class _Chooser:
         """
         first: list[Outcome] = []
         further: list[Outcome] = []
+        axes = {*self._meanings.clocks.values(), *self._meanings.axes.values()}
         for metric, proposal in proposals.items():
-            if stored_name(own_name(metric)) in self._meanings.clocks.values() and self.is_open(
-                metric
-            ):
+            if stored_name(own_name(metric)) in axes and self.is_open(metric):
                 continue
             last = self.series.last(metric)
             variable = self._variable_of(metric) if self.is_open(metric) else ""

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
+from typing import Any
 
 import numpy as np
 
@@ -97,7 +98,7 @@ def _with_plain_expressions(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -
     ended = runs[runs.has_result]
     stored = stored_series(ledger, ended, with_columns=True)
     for each in filter(None, (parse_expression(text, stored) for text in wanted)):
-        if ended and all(is_in_empty(details, each.series) for details in ended.details):
+        if ended and all(_lacks(details, each.series) for details in ended.details):
             stored.setdefault(each.series, each.series)
     expressions = {
         text: replace(parsed, series=stored[parsed.series], clock=stored.get(parsed.clock or ""))
@@ -141,6 +142,12 @@ def _with_plain_expressions(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -
         Doubt(code, f"{text} {problem} in {count:,} of {len(ended):,} runs", (text,))
         for (text, code, problem), count in problems.items()
     )
+
+
+def _lacks(details: Mapping[str, Any], name: str) -> bool:
+    """Return whether a name stands for an empty list. A `defaultdict(list)` may have it as a table."""
+    is_table = any(f"{name}.".startswith(f"{table}.") for table in descriptions(details))
+    return is_in_empty(details, name) and not is_table
 
 
 def _with_thresholds(runs: Runs, thresholds: Mapping[str, Threshold]) -> Runs:

@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from quorumlab.sim_core.results.runs import Flags, Runs
+from quorumlab.sim_core.settings.metrics.expressions import last_of
 from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES, under_own_names
 from quorumlab.sim_core.text.messages import similar_names
 
@@ -123,6 +124,7 @@ def with_all_states(runs: Runs, unseen: Iterable[str] = ()) -> Runs:
     for variable, own in states.items():
         has_counted = [variable in each for each in runs.detail(STATES, ())]
         zeros |= dict.fromkeys((f"{variable}.{state}" for state in own), np.array(has_counted))
+    zeros = {last_of(name) if name in runs.meanings.lists else name: zeros[name] for name in zeros}
     counts = {
         name: np.where(is_counted & np.isnan(runs.values(name)), 0.0, runs.values(name))
         for name, is_counted in zeros.items()

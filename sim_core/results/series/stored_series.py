@@ -99,7 +99,7 @@ def _long_columns(ledger: Ledger, run: RunRecord, names: Collection[str]) -> Ser
             )
 
             found = columns_of_run(ledger.workspace, run, group.table, list(wanted.values()))
-            series |= {name: found[column] for name, column in wanted.items()}
+            series |= {name: found[column] for name, column in wanted.items() if column in found}
     return series
 
 

@@ -303,8 +303,9 @@ def _dictionary_table(part: Part, name: str) -> pa.Table:
 def columns_of_run(
     workspace: Path, run: RunRecord, table: str, columns: Sequence[str]
 ) -> dict[str, NDArray[np.float64]]:
-    """Return numeric columns of one finished run's table. An empty cell is NaN."""
+    """Return those of some numeric columns that one finished run's table has. An empty cell is NaN."""
     tables = RunTables(workspace, Runs.of([run.simulated or run]), table)
+    columns = [name for name in columns if name in tables.schema.names]
     rows = tables.read(tables.parts[0], columns)
     return {name: rows[name].cast(pa.float64(), safe=False).to_numpy() for name in columns}
 

@@ -195,6 +195,8 @@ class TableMetrics:
                 column = _column(table, name[len(prefix) + 1 :])
                 if column:
                     return table, column, ()
+        if name in self._tables and _column(self._tables[name], "value"):
+            return self._tables[name], "value", ()
         owners = [
             table_name
             for table_name, table in self._tables.items()
@@ -213,8 +215,6 @@ class TableMetrics:
         agents = self._tables.get("agents")
         if agents and _column(agents, attribute) and kind in self._values(agents, "agent_type"):
             return agents, _column(agents, attribute), (("agent_type", kind),)
-        if name in self._tables and _column(self._tables[name], "value"):
-            return self._tables[name], "value", ()
         dictionary, _, column = name.rpartition(".")
         if column in ("key", "value") and dictionary not in (*self._tables, *self._dictionaries):
             with suppress(UserError):  # no run has such a dictionary

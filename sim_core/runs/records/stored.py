@@ -38,6 +38,8 @@ class ListGroup(NamedTuple):
     length: int
     clocks: Sequence[str] = ()
     """Those of the series that could be the clock of the others."""
+    other_axes: Sequence[str] = ()
+    """Those that have times too, but with several rows for each."""
     is_ordered: bool = False
     """Whether the items follow each other in time even without a clock, as printed lines do."""
     table: str | None = None
@@ -51,7 +53,7 @@ class ListGroup(NamedTuple):
     columns: Mapping[str, str] = {}
     """The column of each series, if the table is too long for the ledger to have a copy."""
     indexes: Mapping[str, str] = {}
-    """For each series of pandas with a numeric index, the series of that index."""
+    """For each series or column of pandas with a numeric index, the series of that index."""
     own_clocks: Sequence[str] = ()
     """Those indexes that could be clocks."""
     counts_rows: bool = False
@@ -110,7 +112,7 @@ def is_in_empty(details: Mapping[str, Any], name: str) -> bool:
 def stored_group(group: Mapping[str, Any]) -> dict[str, Any]:
     """Return a `ListGroup` from the model's process for a run's details, with the stored names."""
     given = {key: value for key, value in group.items() if value or key in ("series", "cells")}
-    for key in given.keys() & {"series", "clocks", "cells", "own_clocks"}:
+    for key in given.keys() & {"series", "clocks", "other_axes", "cells", "own_clocks"}:
         given[key] = list(map(stored_name, given[key]))
     for key, of_value in (("columns", str), ("indexes", stored_name)):
         if key in given:

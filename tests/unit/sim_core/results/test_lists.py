@@ -53,6 +53,11 @@ def test_clock_must_advance_in_every_run():
     assert read(rising, falling).values("last(ill)").tolist() == [6, 7]
 
 
+def test_long_table_has_a_clock_too(monkeypatch):
+    monkeypatch.setattr("quorumlab.sim_core.model_process.reading.parts.MAX_SERIES", 2)
+    assert read([{"day": day, "ill": 5} for day in range(3)]).meanings.clock_of("ill") == "day"
+
+
 def test_cells_are_metrics_only_if_every_run_has_distinct_labels():
     distinct = {"kind": ["fire", "flood"], "paid": [2, 3]}
     assert read(distinct, distinct).names == ["fire", "flood", "other"]
