@@ -142,11 +142,12 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     controls = [*subject.controls.labels] if subject.controls else []
     for place, entry in enumerate(subject.entries):
         observed = observations_of(entry.name, subject.source, {*subject.labels, *controls})
-        runs = cells.merge(observed, on="label")
         if lists_in(entry.name):
-            runs = runs[~runs["label"].isin([*subject.source.lost])]
+            is_whole = ~observed["label"].isin([*subject.source.lost])
         else:
-            runs = runs[runs["label"].isin(points_with_mean(subject.source.runs, entry.name))]
+            is_whole = observed["label"].isin(points_with_mean(subject.source.runs, entry.name))
+        observed = observed[is_whole]
+        runs = cells.merge(observed, on="label")
         if controls:
             if lists_in(entry.name):
                 divisors = observed.groupby("label")["value"].mean().reindex(controls).to_numpy()

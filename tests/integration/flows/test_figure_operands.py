@@ -60,7 +60,9 @@ def test_each_pools_the_items_of_all_runs(results):
     ]
     assert {*curve["runs"], *curve["observations"]} == {2, 4}
     boxes = table_of(results, x="size", y="each(waits)", kind="box", relative_to={"size": 1})
-    assert [*boxes["value"]] == [3.5 / 4, 35 / 4, 350 / 4, 5000 / 4]
+    assert [*boxes["value"]] == [3.5 / 4, 35 / 4, 350 / 4], "size 1000 has a failed run"
+    with pytest.raises(UserError, match="runs of a point or its control have no value"):
+        table_of(results, x="size", y="each(waits)", kind="box", relative_to={"size": 1000})
 
 
 @pytest.mark.parametrize(
@@ -72,8 +74,11 @@ def test_each_pools_the_items_of_all_runs(results):
         ({"y": "each(wait)", "kind": "box"}, "did you mean waits"),
         ({"y": "each(waits) - each(gain)", "kind": "box"}, "differ in length"),
         ({"x": "step % 2", "y": "gain", "color": "size"}, "must rise at every step"),
-        ({"x": "step - size", "y": "gain"}, "Give size as color or facet"),
-        ({"x": "step - cost", "y": "gain"}, "cost is none of these"),
+        (
+            {"x": "step - size", "y": "gain", "where": {"size": [1, 10]}},
+            "Give size as color or facet",
+        ),
+        ({"x": "step - cost", "y": "gain", "where": {"size": [1, 10]}}, "cost is none of these"),
         ({"y": "cost", "log": ["x", "none"]}, "cannot stand beside an axis"),
     ],
 )
