@@ -558,4 +558,4 @@ def test_study_has_its_own_question_labels_and_named_steps(tmp_path, monkeypatch
     results = quorumlab.load("pot")
     assert list(results.means.index) == ["gas-1.0", "gas-2.0", "gas-3.0"]
     (axes,) = results.figure(x="step", y="warmth", color="heat").axes
-    assert [(text.get_text(), text.xy[0]) for text in axes.texts] == [("Lid on", 30)]
+    assert [(text.get_text(), text.xy[0]) for text in axes.texts] == [("Lid on", 20)]

@@ -286,7 +286,8 @@ class _Curves:
 
     def _values_of_runs(self, cell, entry):
         if self.description.has_items:
-            return np.concatenate(items_of(cell, entry) or [[np.nan]])[:, np.newaxis]
+            items = [] if None in cell.runs else items_of(cell, entry)
+            return np.concatenate(items or [[np.nan]])[:, np.newaxis]
         formula = self.study.outcomes.get(entry, entry)
         times = self._times(entry)
         values = values_of(cell, formula, self.description.x, times)

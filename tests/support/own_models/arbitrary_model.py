@@ -105,7 +105,9 @@ def check_every_output(seed, folder):
     with Path("c.csv").open(newline="", encoding="utf-8-sig") as file:
         cells = [row["metric"] for row in csv.DictReader(file)]
     of_metrics = [cell for cell in cells if not cell.startswith("missing(")]
-    assert all(cell in (name, f"'{name}") for cell, name in zip(of_metrics, names, strict=True))
+    for cell, name in zip(of_metrics, names, strict=True):
+        has_gaps = any(0 < sum(math.isnan(run[name]) for run in runs) < N_RUNS for runs in points)
+        assert cell in ([f"observed({name})"] if has_gaps else [name, f"'{name}"])
     assert not any(cell.startswith(tuple("=+-@\t\r")) for cell in cells)
     config = yaml.safe_load((results.folder / "config.yaml").read_bytes())
     assert config["parameters"]["note"] == "cost in ${"
