@@ -56,7 +56,7 @@ def test_seeds_reach_the_model_as_they_are_and_the_list_can_only_grow():
     assert "(2 reused)" in call("resume", "e", f"experiment.seeds=[3,17,0,{large}]").out
     runs = pd.read_parquet("workspace/experiments/e/runs.parquet")
     assert runs["model_seed"].tolist() == [3, 17, 0, large]
-    assert runs["y"].tolist() == by_hand(3, 17, 0, large)
+    assert runs["last(y)"].tolist() == by_hand(3, 17, 0, large)
     assert set(runs["other"]) == {5}
     assert "given the seeds 3, 17, 0 and" in Path("workspace/experiments/e/report.html").read_text()
     for other in (f"[17,3,0,{large}]", "[3,17]"):
@@ -70,11 +70,11 @@ def test_model_without_a_parameter_gets_the_global_generator():
 
 def test_runs_are_reused_and_paired_only_for_the_same_seed():
     run("first", "experiment.seeds=[1,2,3]")
-    assert run("turned", "experiment.seeds=[3,1,2]").runs["y"].tolist() == by_hand(3, 1, 2)
+    assert run("turned", "experiment.seeds=[3,1,2]").runs["last(y)"].tolist() == by_hand(3, 1, 2)
     derived = run("derived", "experiment.seed=1", "experiment.replicates=2")
-    assert derived.runs["y"].tolist() == by_hand(996108454, 1553053142)
-    said = call("compare", "first", "turned", "derived", "--metric", "y", columns=200).out
-    assert "turned/base against first/base: y is equal in all 3 pairs" in said
+    assert derived.runs["last(y)"].tolist() == by_hand(996108454, 1553053142)
+    said = call("compare", "first", "turned", "derived", "--metric", "last(y)", columns=200).out
+    assert "turned/base against first/base: last(y) is equal in all 3 pairs" in said
     assert "derived/base against first/base (2 and 3)" in said
     assert "cannot be added" in call("resume", "derived", TWO).err
 
@@ -135,7 +135,7 @@ def test_steps_have_the_swept_parameters_which_are_never_compared():
         assert list(steps) == ["run_id", "label", *swept, "replicate", "step", "other", "y", *plain]
         assert steps["parameters.a"].tolist() == [1] * 8 + [2] * 8
         assert steps["parameters.note"].tolist() == (["7"] * 4 + ["long" * 20] * 4) * 2
-    for file in ("runs.parquet", "steps.parquet"):
+    for file, compared in (("runs.parquet", {"last(y)", "mean(y)"}), ("steps.parquet", {"y"})):
         call("compare", str(folder / file), "--json", f"{file}.json")
         report = json.loads(Path(f"{file}.json").read_text())
-        assert {row["metric"] for row in report["comparisons"]} - {"other"} == {"y"}
+        assert {row["metric"] for row in report["comparisons"]} - {"other"} == compared
