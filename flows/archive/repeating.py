@@ -32,6 +32,7 @@ import numpy as np
 
 from quorumlab.flows.archive.environment import own_differences, with_todays_libraries
 from quorumlab.flows.stored.plan import stored_plan
+from quorumlab.sim_core.ledger.earlier.dictionaries import with_dictionaries_as_results
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -207,6 +208,7 @@ def _compare_run(
     else:  # the built-in model stores entries in place of series, and the head covers them
         old = replace(old, head=row.summary_head)
         new = replace(new, head=last.head.hex())
+    old = with_dictionaries_as_results(old, new)
     return compare_contents(old, new, ROUNDING, old_is_stored=True)
 
 

@@ -219,9 +219,11 @@ def _find_faults(
     is_earlier = not has_current_stamp(experiment.config)
     reread = results_with_two_lengths(results.all_runs) if is_earlier else set()
     for column in runs.select_dtypes("number").columns.intersection(table.columns):
+        # Up to 0.9.0, a label's cell had no value in runs whose table repeated another label.
+        found = runs[column].where(table[column].notna()) if is_earlier else runs[column]
         try:
             pd.testing.assert_series_equal(
-                table[column], runs[column], check_dtype=False, rtol=1e-9, atol=0
+                table[column], found, check_dtype=False, rtol=1e-9, atol=0
             )
         except AssertionError:
             if column in reread:

@@ -32,6 +32,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.checks.validation import validate_runs
 from quorumlab.sim_core.ledger.checks.verify import verify_run
+from quorumlab.sim_core.ledger.earlier.dictionaries import with_dictionaries_as_results
+from quorumlab.sim_core.ledger.earlier.results import has_earlier_results
 from quorumlab.sim_core.ledger.earlier.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
 from quorumlab.sim_core.ledger.run_queries import keys_that_begin_with
@@ -165,12 +167,12 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     if lacks_binding:  # such a run does not say which results were infinite
         old = replace(old, results=row.summary or {})
         new = replace(new, results=last.metrics)
-    comparison = compare_contents(old, new, old_is_stored=True)
+    comparison = compare_contents(with_dictionaries_as_results(old, new), new, old_is_stored=True)
     agrees = comparison.is_same(Part.HEAD)
     # The head hash does not cover categorical results.
     if not row.summary and comparison.differing(Part.RESULT):
         agrees = False
-    if not agrees and (is_older or lacks_binding):
+    if not agrees and (is_older or lacks_binding or has_earlier_results(experiment.config)):
         agrees = _has_same_results(comparison, console)
     agrees = _has_same_tables(comparison, run_folder, row, last, console) and agrees
     if row.has_result and not agrees:

@@ -17,6 +17,7 @@ studies and scripts must use today's names. Changes of the tables are in `../dat
 | `plain_warnings` | warnings that are sentences, without a code | up to 0.3.0 |
 | `result_files` | folders of results without the hashes of their files | up to 0.3.0 |
 | `results` | lists without a description, and tables or dictionaries whose size chose their form | up to 0.9.0 |
+| `dictionaries` | the keys of small dictionaries, and large ones when a run is repeated | up to 0.9.0 |
 | `releases` | runs of users' models that get a warning about known faults | up to 0.7.0 |
 | | points in MLflow without a stamp | up to 0.8.0 |
 

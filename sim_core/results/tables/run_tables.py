@@ -14,6 +14,7 @@ import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.earlier.dictionaries import typed_keys
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.runs import Runs
@@ -150,8 +151,17 @@ class RunTables:
     @cached_property
     def schema(self) -> pa.Schema:
         """The columns of all runs."""
-        built = [DICTIONARY] if any(part.is_from_metrics for part in self.parts) else []
+        built = {
+            self._of_dictionary(part).schema: None for part in self.parts if part.is_from_metrics
+        }
         return common_schema([*self._schemas.values(), *built, pa.schema([DICTIONARY.field(0)])])
+
+    def _of_dictionary(self, part: Part) -> pa.Table:
+        like = next((each for each in self._schemas.values() if "key" in each.names), DICTIONARY)
+        keys = typed_keys(part.run.details, self.name, part.keys, like.field("key").type)
+        values = [part.run.metrics[f"{self.name}.{key}"] for key in part.keys]
+        columns = [[part.run.replicate] * len(values), keys, values]
+        return pa.table(columns, schema=DICTIONARY.set(1, pa.field("key", keys.type)))
 
     @property
     def has_steps(self) -> bool:
@@ -181,7 +191,7 @@ class RunTables:
         """Return some columns and steps of a run's table, converted to the common types."""
         schema = self._schema_of(columns)
         if part.is_from_metrics:
-            return conformed(_dictionary_table(part, self.name), schema)
+            return conformed(self._of_dictionary(part), schema)
         stored_names = self._schemas[part.stored.schema].names
         with pq.ParquetFile(self.checked(part).source(), pre_buffer=False) as file:
             wanted = [name for name in stored_names if name in schema.names]
@@ -293,11 +303,6 @@ def in_batches(parts: Sequence[Part]) -> Iterator[Sequence[Part]]:
             yield parts[first:end]
             first = end
             n_rows = 0
-
-
-def _dictionary_table(part: Part, name: str) -> pa.Table:
-    values = [part.run.metrics[f"{name}.{key}"] for key in part.keys]
-    return pa.table([[part.run.replicate] * len(values), part.keys, values], schema=DICTIONARY)
 
 
 def columns_of_run(

@@ -61,6 +61,12 @@ def test_unfinished_sweep_ends_as_the_release_has_ended_it_and_no_file_changes(s
     assert {name: Path(name).read_text() for name in delivered} == delivered
 
 
+@pytest.mark.parametrize("name", ["field", "insurer", "outbreak"])
+def test_run_is_replayed_although_its_results_have_other_forms_today(stored, name):
+    done = call("replay", quorumlab.load(name).runs["run_id"].iloc[-1], columns=400)
+    assert (done.code, "differ" in done.out) == (0, False), done
+
+
 @pytest.mark.nightly
 def test_archive_is_reproduced_with_every_form_of_result(stored, tmp_path_factory, monkeypatch):
     inline = ExecutorConfig(kind="inline")

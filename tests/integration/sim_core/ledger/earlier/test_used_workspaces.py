@@ -172,7 +172,10 @@ def test_new_experiment_reuses_no_run_of_other_libraries_and_has_the_same_number
         done = call(*arguments, *ledger, columns=400)
         is_reused = release == NEWEST and name == "network-12"  # users' models have another stamp
         assert f"({2 if is_reused else 0} reused)" in done.out, done
-        assert differences(read(f"{name}-again"), numbers(ended)) == {}, name
+        expected = numbers(ended)
+        if name == "market":  # up to 0.9.0, the state after the first step was step 0
+            expected["steps"]["step"] = [step + 1 for step in expected["steps"]["step"]]
+        assert differences(read(f"{name}-again"), expected) == {}, name
 
 
 @pytest.mark.nightly_except(CONTINUED)
