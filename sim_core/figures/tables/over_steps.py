@@ -347,6 +347,7 @@ class TimeCourses:
             clock=self._clock,
             has_stairs=times is not None and not times.are_samples,
             named_steps=tuple((time_at(step), named[step]) for step in shown),
+            has_unit=source.time.unit != STEP,
         )
         return with_lines(table, subject, self._runs, courses) if self._has_runs else table
 

@@ -109,6 +109,8 @@ class FigureTable:
     """The figure's field `log`, which a heat map needs to place its cells."""
     named_steps: tuple[tuple[float, str], ...] = ()
     """In a time course, the place and the title of each step that has one."""
+    has_unit: bool = False
+    """Whether the study gives the steps a unit of time."""
 
     @property
     def factors(self) -> list[int]:
@@ -142,7 +144,7 @@ class FigureTable:
         if self.kind == "phases":
             columns["outcome"][rows["value"].isna()] = None
         columns |= {name: rows[name] for name in rows.columns if name not in (*INTERNAL, "step")}
-        if "step" in columns and not np.array_equal(rows["step"], rows["place"]):
+        if "step" in columns and (self.has_unit or not np.array_equal(rows["step"], rows["place"])):
             columns["time"] = rows["place"]
         leading_columns: dict[str, Any] = {}
         for axis in self.factors:

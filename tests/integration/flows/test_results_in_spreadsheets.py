@@ -66,7 +66,7 @@ def test_open_file_costs_no_other_file(name, monkeypatch):
         return unless_open
 
     def waits():
-        course = pd.read_csv(FOLDER / "plots/course.csv").query("town == 'Bern' and step == 1")
+        course = pd.read_csv(FOLDER / "plots/course.csv").query("town == 'Bern' and step == 2")
         return course["value"].tolist()
 
     ran(*SWEEP, *FIGURE, *TWO, name="e")
