@@ -168,9 +168,8 @@ def test_question_that_the_runs_cannot_answer_is_refused(options, words):
     assert words in done.err
 
 
-def test_table_without_rows_says_so(shop):
-    with pytest.raises(UserError, match="the table 'thefts' is empty in all runs"):
-        shop.table("thefts")
+def test_table_that_is_empty_in_all_runs_has_no_rows(shop):
+    assert len(shop.table("thefts")) == 0
 
 
 @pytest.mark.parametrize(
