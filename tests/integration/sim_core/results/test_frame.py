@@ -58,7 +58,7 @@ def by_hand(outcome):
         for seed in SEEDS:
             run = model(spread, seed)
             ill = [run.step()["ill"] for _ in range(N_STEPS)]
-            values[label].append(max(ill) if outcome == "max(ill)" else ill.index(max(ill)))
+            values[label].append(max(ill) if outcome == "max(ill)" else run.peak_day)
     return values
 
 

@@ -90,21 +90,21 @@ def test_steps_that_no_window_can_name_are_averaged_whole(first, width):
 
 def test_fluctuating_series_is_judged_by_its_second_half(plant):
     results = quorumlab.load("plant")
-    late = results.steps.query("step >= 50").groupby("label").stock.mean()
+    late = results.steps.query("step > 50").groupby("label").stock.mean()
     assert f"• {ANSWER} ({late.iloc[0]:.3g} to {late.iloc[-1]:.3g})" in plant.said
     assert "• gain used only repeats a setting" in plant.said
     assert not plant.warnings
-    pasted = call("compare", "plant", "--metric", "mean(stock[50:])", columns=200).out
+    pasted = call("compare", "plant", "--metric", "mean(stock[51:])", columns=200).out
     assert f"rises with gain ({late.iloc[0]:.3g} to {late.iloc[-1]:.3g})" in pasted
 
 
 def test_runs_have_metrics_and_outcomes_and_comparisons_have_the_outcomes(plant):
     results = quorumlab.load("plant")
     for names in (results.runs, results.points.metric, plant.runs[0]["metrics"]):
-        assert {"stock", "mean(stock[50:])"} <= {*names}
-        assert {name for name in names if "(" in name} == {"mean(stock[50:])", "std(stock[50:])"}
+        assert {"stock", "mean(stock[51:])"} <= {*names}
+        assert {name for name in names if "(" in name} == {"mean(stock[51:])", "std(stock[51:])"}
     for table in (results.effects, results.compare()):
-        assert {"stock", "mean(stock[50:])"} & {*table.metric} == {"mean(stock[50:])"}
+        assert {"stock", "mean(stock[51:])"} & {*table.metric} == {"mean(stock[51:])"}
     for name, title in (("stock", "stock"), ("cpu_seconds", "cpu seconds")):
         assert results.plot(name).title["text"] == title
 
@@ -116,7 +116,7 @@ def test_table_of_steps_gets_the_same_outcomes(plant):
     )
     (means,) = re.findall(rf"{ANSWER} (\(.*?\))", plant.said)
     said = call("compare", "workspace/steps.csv", columns=200).out
-    assert f"stock, averaged over the steps from 50 on, rises with gain {means}" in said
+    assert f"stock, averaged over the steps from 51 on, rises with gain {means}" in said
 
 
 @pytest.mark.usefixtures("plant")
@@ -126,7 +126,7 @@ def test_two_experiments_get_one_choice_even_if_their_lengths_differ():
     written = json.loads(Path("workspace/changes.json").read_text())
     rows = pd.DataFrame(written["comparisons"])
     row = rows.query("metric == 'mean(stock[-30:])'").iloc[0]
-    for name, start, mean in (("plant", 70, row.baseline_mean), ("short", 30, row["mean"])):
+    for name, start, mean in (("plant", 71, row.baseline_mean), ("short", 31, row["mean"])):
         steps = quorumlab.load(name).steps.query("label == 'gain-1'")
         assert mean == pytest.approx(steps.stock[steps.step >= start].mean())
 
