@@ -13,7 +13,7 @@ from tests.support.model_oracle.through_quorumlab import ISOLATION
 
 ONE_IN = 10
 TYPES = ("bool", "uint8", "int16", "int64", "float32", "float64", "complex128")
-LAYOUTS = ("a", "a.T", "a[::-1, ::2]", "np.asfortranarray(a)", "a.real.tolist()", "list(a)")
+LAYOUTS = ("a", "a.T", "a[::-1, ::2]", "np.asfortranarray(a)", "a.real.tolist()", "list(a.real)")
 SOURCE = """\
 import numpy as np
 
@@ -66,6 +66,8 @@ def differences(seed, project):
     by_hand = {}
     exec(source, by_hand)
     for run in runs.itertuples():
-        expected = np.array(by_hand["grid_of"](run.size, run.model_seed))
+        expected = by_hand["grid_of"](run.size, run.model_seed)
+        if isinstance(expected, list):  # a table of lists has Python's types
+            expected = np.array(np.array(expected).tolist())
         if expected.dtype != run.array.dtype or not np.array_equal(expected, run.array):
             yield Difference("other array", f"{model}, {case}: {run.label}")
