@@ -166,7 +166,7 @@ def test_lists_of_a_stepped_model_give_statistics_over_their_items():
     others = ["mean(waits)", "waits.count", "sum(t[2:])", "sum(t[2:-1])"]
     results = quorumlab.load("ward", metrics=others)
     empty, filled = results.to_frame()[others].to_numpy().tolist()
-    assert (empty, filled) == (pytest.approx([math.nan, 0, 0, 0], nan_ok=True), [2, 3, 3 + 4, 3])
+    assert (empty, filled) == (pytest.approx([math.nan, 0, 0, 0], nan_ok=True), [2, 3, 9, 2 + 3])
     assert "value" not in results.table("bills")
 
 

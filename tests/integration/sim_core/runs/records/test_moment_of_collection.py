@@ -139,12 +139,14 @@ def test_peak_of_agents_is_over_the_steps():
         quorumlab.load("end", metrics=["max(heat.max)[age=old]"])
     ran(*fever, "collect.every=1", name="fever")
     expected = {
-        "max(heat.max)": 41,
+        "max(heat.max)": 50,  # the initial state
+        "max(heat.max[1:])": 41,
         "heat.max": 37,
-        "max(heat.max)[age=young]": 37,
-        "max(heat.mean)": 39,
-        "max(heat.mean)[age=old]": 41,
-        "mean(heat.mean)[age=old]": 37.8,
+        "max(heat.max[1:])[age=young]": 37,
+        "max(heat.mean[1:])": 39,
+        "max(heat.mean[1:])[age=old]": 41,
+        "mean(heat.mean[1:])[age=old]": 37.8,
+        "mean(heat.mean)[age=old]": (50 + 41 + 4 * 37) / 6,
     }
     runs = quorumlab.load("fever", metrics=list(expected)).runs
     assert runs.loc[0, list(expected)].to_dict() == pytest.approx(expected)
@@ -159,7 +161,7 @@ def test_unclear_extreme_is_refused():
 def test_steps_after_the_last_agent_count():
     ran(*STEPPED, "parameters.sold=3", "simulation.steps=8", "collect.every=1", name="sold")
     runs = quorumlab.load("sold", metrics=["min(heat.count)", "mean(heat.count)"]).runs
-    assert (runs["min(heat.count)"][0], runs["mean(heat.count)"][0]) == (0, 2 * 2 / 8)
+    assert (runs["min(heat.count)"][0], runs["mean(heat.count)"][0]) == (0, 2 * 3 / 9)
 
 
 def test_arrays_of_one_length_are_agents():
