@@ -12,7 +12,6 @@ import numpy as np
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.outcomes.formulas import (
     arithmetic_in,
     expect_one_length,
@@ -197,8 +196,7 @@ def _value(
 
     n_places = max(1, length_of(run, series) + run.first_step)
     values = np.concatenate([values[:n_places], np.full(max(0, n_places - len(values)), np.nan)])
-    planned_end = None if run.horizon == OPEN else run.horizon - 1 + run.first_step
-    return expression.evaluate(values, after_end=after_end, planned_end=planned_end)
+    return expression.evaluate(values, after_end=after_end, planned_end=run.planned_end)
 
 
 def _is_list(run: RunRecord, series: str) -> bool:

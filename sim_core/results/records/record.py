@@ -129,6 +129,11 @@ class RunRecord(NamedTuple):
         return int(self.details.get("first_step", 0))
 
     @property
+    def planned_end(self) -> int | None:
+        """The number of the last step if the run does not stop early. An open run has none."""
+        return None if self.horizon == OPEN else self.horizon - 1 + self.first_step
+
+    @property
     def last_held(self) -> int:
         """The step up to which the run's final state holds. For an open run, that is any step."""
         return OPEN if self.horizon == OPEN else self.steps

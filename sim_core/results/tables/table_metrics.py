@@ -126,14 +126,14 @@ class TableMetrics:
                 not a column.
         """
         name, function, grouped = self._split(text)
-        if function is None or function.window or function.is_step or function.clock:
+        if function is None or function.is_step or function.clock:
             return None
         over_steps = None
         inner = SUMMARY.fullmatch(function.series)
         if inner and not SUMMARY.fullmatch(name) and self._place_of(function.series) is None:
             over_steps = function
             function = Expression(inner[2], inner[1])
-        place = self._place_of(function.series)
+        place = None if function.window else self._place_of(function.series)
         if place is None:
             return None
         table, column, where = place
@@ -370,8 +370,9 @@ class TableMetrics:
         for name, metric in metrics.items():
             if metric.over_steps:
                 history = RunTables(self._workspace, self._runs, table.name)
+                after_end = self._runs.meanings.after_end_of(metric.over_steps.series)
                 for part, last in zip(history.parts, table.parts, strict=True):
-                    yield part.run.number, name, _over_steps(metric, history, part, last)
+                    yield part.run.number, name, _over_steps(metric, history, part, last, after_end)
             if metric.function.function in TOTALS:
                 yield from ((number, name, 0.0) for number in table.empty.number.tolist())
 
@@ -412,7 +413,9 @@ def _column(table: RunTables, name: str) -> str:
     )
 
 
-def _over_steps(metric: TableMetric, history: RunTables, part: Part, last: Part) -> float | None:
+def _over_steps(
+    metric: TableMetric, history: RunTables, part: Part, last: Part, after_end: str | None
+) -> float | None:
     """Return a run's value from its collections and final agents, from its first step on."""
     if metric.over_steps is None or not _has_all_steps(part):
         return None
@@ -422,13 +425,18 @@ def _over_steps(metric: TableMetric, history: RunTables, part: Part, last: Part)
     row_steps = rows["step"].to_numpy()
     steps = _collected_steps(np.unique(row_steps), part.stored.last_step or 0)
     series = _values(metric, rows, row_steps.searchsorted(steps, "right"))
-    if n_steps and not part.run.first_step:  # such a run's series have no initial state
-        series = [value for step, value in zip(steps, series, strict=True) if step > 0]
     if last.file != part.file:
         final = metric.table.read(last, columns)
         series += _values(metric, final, [len(final)])
-    n_states = n_steps + part.run.first_step if n_steps else 0
-    return metric.over_steps.evaluate(np.array(series[-n_states:], dtype=float))
+        steps = np.append(steps, n_steps or 0)
+    values = np.array(series, dtype=float)
+    if not n_steps:
+        return metric.over_steps.evaluate(values)
+    # A collection at the start of a step has that step's number, but the state before it.
+    at = np.minimum(steps, np.arange(1 - len(steps), 1) + n_steps) - 1 + part.run.first_step
+    return metric.over_steps.evaluate(
+        values[at >= 0], at[at >= 0], after_end=after_end, planned_end=part.run.planned_end
+    )
 
 
 def _collected_steps(with_rows: Any, last: float) -> Any:

@@ -146,10 +146,19 @@ def test_peak_of_agents_is_over_the_steps():
         "max(heat.mean[1:])": 39,
         "max(heat.mean[1:])[age=old]": 41,
         "mean(heat.mean[1:])[age=old]": 37.8,
+        "heat.mean[3][age=old]": 41,
         "mean(heat.mean)[age=old]": (50 + 41 + 4 * 37) / 6,
     }
     runs = quorumlab.load("fever", metrics=list(expected)).runs
     assert runs.loc[0, list(expected)].to_dict() == pytest.approx(expected)
+
+
+def test_window_of_a_group_counts_steps_and_not_collections():
+    fever = (*STEPPED, "parameters.peak=4", "simulation.steps=7", "parameters.period=3")
+    ran(*fever, "collect.every=1", name="sparse")
+    expected = {"max(heat.mean[2:4])[age=old]": 41, "max(heat.mean[4:])[age=old]": 37}
+    runs = quorumlab.load("sparse", metrics=list(expected)).runs
+    assert runs.loc[0, list(expected)].to_dict() == expected
 
 
 def test_unclear_extreme_is_refused():
