@@ -110,7 +110,7 @@ class PythonScript:
             atexit._run_exitfuncs()  # noqa: SLF001
         flush_files()
         reporters = self._reporters(request)  # only now, to share the script's imports
-        named = named_attributes(module, collect["attributes"])
+        named = named_attributes(module, collect["attributes"]) or None
         metrics = report.flatten(named, has_series=True, has_data=True)
         if file is not None:
             metrics.update(file.metrics(report))

@@ -85,7 +85,7 @@ def metrics_of(
     members = dict[str, Block]()
     named = named_attributes(holder, attributes, members=members)
     keep(report, _held_tables(holder, members, every, report))
-    metrics = report.flatten(named, has_series=True, has_data=True) if attributes else {}
+    metrics = report.flatten(named or None, has_series=True, has_data=True)
     metrics.update(report.flatten(value, has_series=True, has_data=True))
     is_chosen = bool(attributes and metrics)
     for each in (value, model):
@@ -154,5 +154,5 @@ def _held_by(
         for name, each in collectors_of(model).items()
     }
     if collected:
-        return collected if len(collected) > 1 else collected.popitem()[1]
-    return {} if has_reporters else all_attributes(model, parameters, report)
+        return collected if len(collected) > 1 else collected.popitem()[1] or None
+    return None if has_reporters else all_attributes(model, parameters, report) or None

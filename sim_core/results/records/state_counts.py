@@ -120,7 +120,8 @@ def with_all_states(runs: Runs, unseen: Iterable[str] = ()) -> Runs:
     zeros: dict[str, Flags] = {}
     for counter, names in counters.items():
         has_counted = [each.get(counter, {}).get("at_end") for each in runs.detail(COUNTERS, {})]
-        zeros |= under_own_names(dict.fromkeys(names, np.array(has_counted, dtype=bool)), taken)
+        for name in under_own_names(dict.fromkeys(names), taken):  # a counter may be inside another
+            zeros[name] = np.array(has_counted, dtype=bool) | zeros.get(name, False)
     for variable, own in states.items():
         has_counted = [variable in each for each in runs.detail(STATES, ())]
         zeros |= dict.fromkeys((f"{variable}.{state}" for state in own), np.array(has_counted))

@@ -127,7 +127,7 @@ def test_series_are_kept_and_what_is_dropped_is_named(project):
     assert found.metrics == {"days": 3, "wait.mean": 2, "queue": 2}
     assert list(found.series["queue"]) == [1, 3, 2]
     assert "city" in warnings_of(found)
-    assert "mean(queue)" in warnings_of(found)
+    assert "queue" not in warnings_of(found)
 
 
 def test_misspelt_name_of_a_nested_object_is_refused(project):

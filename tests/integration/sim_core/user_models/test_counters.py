@@ -121,8 +121,9 @@ def series(name):
 )
 def test_missing_keys_are_zeros(words, prefix):
     done = ran("--model", *words, *SWEEP, f"outcomes.total=sum({prefix}flu)", name="e")
-    assert done.values(f"{prefix}flu") == [0, 1, 0]
-    assert done.values(f"{prefix}age") == [1, 0, 0]
+    final = "last({})" if words == ("ward.py:history",) else "{}"  # a list without a clock
+    assert done.values(final.format(f"{prefix}flu")) == [0, 1, 0]
+    assert done.values(final.format(f"{prefix}age")) == [1, 0, 0]
     assert done.values("total") == [1, 1, 0]
     assert (series(f"{prefix}flu"), series(f"{prefix}age")) == (FLU, AGE)
     assert "same seed differ" not in done.said

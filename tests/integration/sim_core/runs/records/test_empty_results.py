@@ -52,6 +52,13 @@ def by_key(seed=0):
 def frame(seed=0):
     return pd.DataFrame(records(seed))
 
+class Receipt:
+    pass
+
+def announce(seed=0):
+    print("cost:", seed)
+    return Receipt()
+
 class Ward:
     def __init__(self, seed=0):
         self.n, self.t, self.waits, self.bills = seed, 0, [], []
@@ -78,6 +85,7 @@ class Unseen:
         self._ward.step()
 """
 SCRIPT = "SEED = 1\ncosts = [2.0] * SEED\n"
+PRINTING = "SEED = 1\nprint('cost:', SEED)\n"
 REPORTER = "def bills(model):\n    return model._ward.log()\n"
 SUMS = (
     "listed",
@@ -93,7 +101,7 @@ SUMS = (
 
 @pytest.fixture(scope="module", autouse=True)
 def project(tmp_path_factory):
-    files = {"m.py": MODELS, "script.py": SCRIPT, "bills.py": REPORTER}
+    files = {"m.py": MODELS, "script.py": SCRIPT, "printing.py": PRINTING, "bills.py": REPORTER}
     with shared_project(tmp_path_factory, files):
         yield
 
@@ -152,6 +160,14 @@ def test_missing_key_is_an_empty_list_only_if_the_dictionary_is_empty_or_says_so
 def test_empty_dictionary_hides_no_misspelt_column():
     done = attempt("--model", "m.py:tries", "within=[kinds]")
     assert (done.code, "did you mean kind" in done.err) == (2, True), done
+
+
+@pytest.mark.parametrize("model", ["printing.py", "m.py:announce"])
+def test_model_that_only_prints_is_no_empty_container(model, request):
+    name = f"prints-{request.node.callspec.indices['model']}"
+    runs_of(name, [1], "--model", model)
+    with pytest.raises(UserError, match="did you mean cost"):
+        quorumlab.load(name, metrics=["sum(costs)"])
 
 
 def test_lists_of_a_stepped_model_give_statistics_over_their_items():
