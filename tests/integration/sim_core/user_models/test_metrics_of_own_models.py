@@ -97,7 +97,7 @@ def test_peak_and_length_of_runs_that_end_alike():
         "comparison.cost={mean(ill): 2}",
     )
     found = load("a").runs[["ill", "max(ill)", "length", "first(ill>2)", "cost"]]
-    assert found.to_numpy().tolist() == [[0, 3, 6, 2, 3], [0, 9, 18, 2, 9]]
+    assert found.to_numpy().tolist() == [[0, 3, 6, 3, 3], [0, 9, 18, 3, 9]]
     run("Wave", "b", "parameters.top=200", "experiment.replicates=1")
     call("compare", "b", "a", "--json", "c.json")
     compared = json.loads(Path("c.json").read_text())["comparisons"]

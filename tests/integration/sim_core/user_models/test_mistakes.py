@@ -226,7 +226,10 @@ def test_model_may_read_its_template_when_it_is_imported():
 
 
 def test_result_file_needs_no_header():
-    assert results("m.py:without_header", "collect.file=numbers.csv")[0] == [5]
+    done = ran(
+        "--model", "m.py:without_header", "collect.file=numbers.csv", "outcomes.all=sum(result)"
+    )
+    assert ({*done.values("last(result)")}, {*done.values("all")}) == ({5}, {3 + 5})
 
 
 def test_script_of_an_agentpy_run_prints_its_result():

@@ -62,7 +62,7 @@ def test_model_that_runs_in_one_call(project, model, file):
     assert run.series["waits"] == waits
     assert run.details["categories"] == {"mood": "calm" if max(waits) < 1 else "angry"}
     assert run.details["reproducible"]
-    assert [each["code"] for each in run.details["warnings"]] == ["last-value"]
+    assert not run.details["warnings"]
 
 
 def test_reporter_can_ask_for_what_a_method_returns(tmp_path, monkeypatch):
