@@ -42,6 +42,10 @@ FILES = {
 
             def step(self):
                 self.total += self.k
+
+        class Silent:
+            def step(self):
+                pass
     """,
     "unseeded.py": """
         import random
@@ -87,7 +91,7 @@ FILES = {
     "quiet.py": "print('hello')",
     "reporters/time.py": "def doubled(model): return 2 * model.total",
     "reporters/doubling.py": "def doubled(model): return 2 * model.total",
-    "reporters/empty.py": "def counts(module): return {}",
+    "reporters/empty.py": "def counts(model): return {}",
     "app.py": """
         import hydra
 
@@ -154,7 +158,7 @@ FAILED = {
     ),
     "process.py:car": "the model is a SimPy process, which an environment must run",
     "quiet.py": "quiet.py reported no number. Print lines such as 'wait: 2.5'",
-    "quiet.py collect.reporters=reporters/empty.py": "gave a number: counts() returned {}",
+    "m.py:Silent simulation.steps=3 collect.reporters=reporters/empty.py": "gave a number: counts() returned {}",
     "'echo hello' run_as=command": "the command reported no number. Print a JSON object",
     "'echo {x:d}' parameters.x=0.5": "cannot fill in {x} from 0.5: Unknown format code 'd'",
     f"'sh answer.sh text' {PROGRAM}": """{"done": true, "metrics": {...}}, not 'hello'""",

@@ -324,9 +324,12 @@ def test_open_run_resumes_from_a_checkpoint_and_takes_more_replicates():
 
 
 def test_outcomes_of_an_open_run_count_from_its_own_end():
-    texts = {"late": "mean(t[-2:])", "rest": "mean(t[4:])", "after": "t[20]"}
+    texts = {"late": "mean(t[-2:])", "rest": "mean(t[5:])", "after": "t[20]"}
     outcomes = [f"outcomes.{name}={text}" for name, text in texts.items()]
-    ran("-m", "--model", "m.py:Clock", "parameters.end=6,10", *outcomes, ONE, name="outcomes")
+    sweep = "-m", "--model", "m.py:Clock", "parameters.end=6,10", *outcomes, ONE
+    ran(*sweep, name="unsaid")
+    assert runs_of("unsaid")["after"].isna().all()
+    ran(*sweep, "after_end=last", name="outcomes")
     assert runs_of("outcomes")[list(texts)].to_numpy().tolist() == [[5.5, 5.5, 6], [9.5, 7.5, 10]]
 
 
@@ -375,7 +378,7 @@ def test_setup_that_nothing_calls_is_asked_about():
 
 
 def test_data_of_a_calibration_give_the_length():
-    Path("sales.csv").write_text("step,sold\n0,10\n119,1200\n")
+    Path("sales.csv").write_text("step,sold\n1,10\n120,1200\n")
     factors = "calibrate.factors={parameters.price: {low: 1, high: 2}}"
     done = call(
         "calibrate",

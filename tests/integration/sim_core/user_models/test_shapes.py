@@ -220,7 +220,9 @@ def test_parquet_file_gives_what_a_csv_file_gives(project):
     assert run.details["reproducible"]
     by_ward = project.run(*parquet, "parameters.index=ward").metrics
     csv = "saving.py:save", "collect.file=out.csv", "parameters.kind=csv", "parameters.index=ward"
-    assert by_ward == project.run(*csv).metrics == {"a": 0.1 + 0.2, "b": 1 / 3}
+    cells = {"a": 0.1 + 0.2, "b": 1 / 3}
+    # A run also stores each column's last value, in case other runs repeat a label.
+    assert by_ward == project.run(*csv).metrics == cells | {"wait": 1 / 3}
 
 
 def test_parquet_needs_pyarrow_before_the_runs(tmp_path, monkeypatch):

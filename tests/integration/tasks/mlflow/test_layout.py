@@ -114,7 +114,7 @@ def test_points_have_the_peak(folder, words, key):
     points = [run for run in runs_in(client_of(folder), "town") if PARENT in run.data.tags]
     assert sorted(point.data.metrics[key] for point in points) == [5, 9]
     assert min(points[0].data.metrics) == key
-    assert points[0].data.metrics["ill.last"] == 0
+    assert points[0].data.metrics["last_ill_"] == 0
 
 
 @pytest.mark.nightly
