@@ -121,7 +121,8 @@ class Frame:
 
     def identifiers(self, without: Collection[str] = ()) -> pd.DataFrame:
         """Return the columns of `table` that tell the runs apart, `without` some factors."""
-        keys = [factor.key for factor in self.factors] + ["draw"] * ("draw" in self.fields)
+        keys = [factor.key for factor in self.factors]
+        keys += ["draw"] if "draw" in self.fields else []
         free = (key for key in keys if key not in without)
         return self.table()[["run_id", "label", *free, "replicate", "model_seed"]]
 

@@ -9,6 +9,5 @@ limit. `comparison.py` runs it, and checks each run's values and these rules:
 - Further runs, in another order, change no run's value.
 - `Results.means` and `results.csv` agree with `Results.runs`.
 
-The values by hand are on the model's own axis, and assume nothing after the end of a run. The product does
-not follow all of that yet, so the oracle reports differences.
+The values by hand are on the model's own axis, and assume nothing after the end of a run.
 """

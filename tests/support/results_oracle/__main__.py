@@ -23,7 +23,8 @@ def main():
         case = drawn_case(seed, options.only)
         with tempfile.TemporaryDirectory() as folder:
             found = differences(case, Path(folder))
-        print(seed, case.name, "in a script" * case.is_script, "differs" if found else "is right")
+        place = "script" if case.is_script else "module"
+        print(seed, case.name, f"in a {place}", "differs" if found else "is right")
         for rule, detail in found:
             print(f"    {rule}: {detail}", flush=True)
         broken.update({rule for rule, _ in found})

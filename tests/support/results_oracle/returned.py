@@ -48,7 +48,9 @@ def dictionary(rng, n):
 
 
 def counter(rng, n):
-    return Counter(rng.choice(["flu", "cold"], 2).tolist() + [f"rare{key}" for key in range(n)])
+    """Every run has flu, since a key that none of an experiment's runs has is refused as a typo."""
+    common = ["flu", *rng.choice(["flu", "cold"], 2).tolist()]
+    return Counter(common + [f"rare{key}" for key in range(n)])
 
 
 def plain_list(rng, n):
