@@ -31,7 +31,7 @@ from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.named import shared_outcomes
-from quorumlab.sim_core.results.records.record import PointFacts
+from quorumlab.sim_core.results.record import PointFacts
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.runs import Runs

@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from quorumlab.sim_core.inference.caution_kinds import Caution, EarlyEnds
 from quorumlab.sim_core.inference.cautions import Evidence
 from quorumlab.sim_core.inference.pairing import Key, RunValues
-from quorumlab.sim_core.results.records.courses import Course
+from quorumlab.sim_core.results.courses import Course
 
 Courses = Mapping[str, Mapping[Key, Course]]
 """The course of a metric in each run, by the point's label and the run's key."""

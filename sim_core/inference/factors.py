@@ -17,7 +17,7 @@ from quorumlab.sim_core.ledger.earlier.coordinates import (
 from quorumlab.sim_core.model_interface.registry import point_names
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.results.means.intervals import Interval, point_intervals
-from quorumlab.sim_core.results.records.record import PointFacts, PointOrigin
+from quorumlab.sim_core.results.record import PointFacts, PointOrigin
 from quorumlab.sim_core.results.runs import Runs, positions
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import is_within, overlap

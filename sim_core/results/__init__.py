@@ -19,13 +19,14 @@ From the ledger to the tables
 -----------------------------
 
 1. `results.collect_results` is the entry point. `stored_runs` reads the ledger into the columns of
-   `runs.Runs`, and `lists` chooses what returned lists mean. It then adds columns for the expressions and the outcomes that the user has named (`outcomes/`). These are
+   `runs.Runs`, of which `record` is one row, and `lists` chooses what returned lists mean. It then
+   adds columns for the expressions and the outcomes that the user has named (`outcomes/`). These are
    computed from the runs' `series/` and `tables/`. With the setting `within`, each row of a run's
    table first becomes a run of a point of its own (`tables/rows.py`).
 2. `means/` computes the mean of each point, with its interval. `events` has the exact intervals of
    shares.
 3. If the user has named no outcome, the study's method calls `ExperimentResults.with_outcomes`, which
-   chooses them from the courses of some runs. Every output reads these same results.
+   chooses them from the `courses` of some runs. Every output reads these same results.
 4. `frame` has the columns of the frame with a row for each run. `runs.parquet` and the tables in
    `views/` select from them, and `columns` decides which one keeps a name that several have.
 

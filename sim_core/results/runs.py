@@ -23,7 +23,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.record import PointFacts, RunRecord
+from quorumlab.sim_core.results.record import PointFacts, RunRecord
 from quorumlab.sim_core.runs.points.slices import Where, selected, settings_of_point
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, merged

@@ -32,7 +32,7 @@ from quorumlab.sim_core.results.means.measurements import resources_behind
 from quorumlab.sim_core.results.outcomes.expressions import with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in
 from quorumlab.sim_core.results.outcomes.named import with_named_outcomes
-from quorumlab.sim_core.results.records.record import (
+from quorumlab.sim_core.results.record import (
     PointFacts,
     PointOrigin,
     RunRecord,

@@ -17,7 +17,7 @@ import pandas as pd
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.outcomes.choice import with_outcomes
-from quorumlab.sim_core.results.records.record import PointFacts, PointOrigin, RunRecord
+from quorumlab.sim_core.results.record import PointFacts, PointOrigin, RunRecord
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.settings.metrics.expressions import (

@@ -16,8 +16,8 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.results.courses import Course, course_of
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.courses import Course, course_of
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH, parse_expression
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.numbers import TRUTH, is_number, numbers_of

@@ -17,7 +17,7 @@ from quorumlab.sim_core.answers.of_changes import LEADING
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.comparison import most_significant
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.results.records.record import PointFacts, PointOrigin
+from quorumlab.sim_core.results.record import PointFacts, PointOrigin
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.settings.figures import Figure

@@ -85,7 +85,7 @@ def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
     from quorumlab.sim_core.answers.of_study import figures_of
     from quorumlab.sim_core.figures.tables.placing import expect_drawable
     from quorumlab.sim_core.inference.factors import points_from  # imports NumPy
-    from quorumlab.sim_core.results.records.record import PointOrigin
+    from quorumlab.sim_core.results.record import PointOrigin
     from quorumlab.tasks.report.drawing.figure_functions import expect_functions
 
     if config.optimise.factors or config.calibrate.factors:

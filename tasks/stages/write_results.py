@@ -23,7 +23,7 @@ from quorumlab.sim_core.answers.of_study import source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
 from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.record import RunRecord
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import StepsOf, steps_in_parts
 from quorumlab.sim_core.runs.execution import Execution

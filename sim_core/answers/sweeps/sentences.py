@@ -28,7 +28,7 @@ from quorumlab.sim_core.inference.sweeps.curve_claims import Description
 from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Response, Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.slices import claims_on, description_of
-from quorumlab.sim_core.results.records.courses import Pattern
+from quorumlab.sim_core.results.courses import Pattern
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, as_subject
 from quorumlab.sim_core.text.formatting import (
     distinct,

@@ -35,7 +35,7 @@ from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.ledger.earlier.numbering import NUMBERINGS, renumbered
 from quorumlab.sim_core.results.means.measurements import is_measured
 from quorumlab.sim_core.results.means.survivors import points_with_mean
-from quorumlab.sim_core.results.records.record import PointFacts
+from quorumlab.sim_core.results.record import PointFacts
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed

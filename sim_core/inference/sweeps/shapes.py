@@ -28,8 +28,8 @@ import numpy as np
 from quorumlab.sim_core.inference.significance.t_tests import p_of_t
 from quorumlab.sim_core.inference.sweeps.estimates import Estimates, averaging
 from quorumlab.sim_core.inference.sweeps.lines import Codes
+from quorumlab.sim_core.results.courses import n_swings
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.courses import n_swings
 
 MAX_COMPARED = 32
 """More levels are averaged with their neighbours before they are compared in pairs."""

@@ -18,7 +18,7 @@ from quorumlab.sim_core.methods.calibration.result import calibration_of
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.record import RunRecord
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import length_of, series_of, stored_series
 from quorumlab.sim_core.settings import ExperimentConfig

@@ -17,7 +17,7 @@ from quorumlab.sim_core.methods.thresholds.results import names_of_series
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
-from quorumlab.sim_core.results.records.record import PointOrigin
+from quorumlab.sim_core.results.record import PointOrigin
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.planning.plan import Plan, result_relevant
 from quorumlab.sim_core.runs.points.point_values import plain_name

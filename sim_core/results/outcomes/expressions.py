@@ -20,8 +20,8 @@ from quorumlab.sim_core.results.outcomes.formulas import (
     uses_length,
     with_formulas,
 )
+from quorumlab.sim_core.results.record import RunRecord
 from quorumlab.sim_core.results.records.categories import with_shares
-from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import (
     knows_length,

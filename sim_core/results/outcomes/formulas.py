@@ -20,10 +20,10 @@ import numpy as np
 
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.interventions import change_step, settings_with_draw
-from quorumlab.sim_core.results.records.record import (
+from quorumlab.sim_core.results.record import (
     PointFacts,
 )
+from quorumlab.sim_core.results.records.interventions import change_step, settings_with_draw
 from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.runs.points.derived import ABSENT
 from quorumlab.sim_core.runs.points.draws import stored_setting

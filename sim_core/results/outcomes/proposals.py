@@ -26,7 +26,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.results.records.courses import FEWEST_VALUES, Course, Pattern
+from quorumlab.sim_core.results.courses import FEWEST_VALUES, Course, Pattern
 from quorumlab.sim_core.results.records.interventions import first_change
 from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH, MAX_STEP, last_of

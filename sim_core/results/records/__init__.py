@@ -1,7 +1,6 @@
 """What the runs have recorded, and the facts that follow from it alone, without the ledger.
 
-- `record`: one row of `Runs`. `units` converts its numbers.
-- `courses`: how a series has behaved in a run.
+- `units`: the conversion of a run's numbers to common units.
 - `categories` and `state_counts`: results that are strings, and counts of agents by state.
 - `interventions`: when an intervention began, and whether it had an effect.
 - `chance`: whether a constant is exact, or only lacks a seed.

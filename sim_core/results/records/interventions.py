@@ -20,7 +20,7 @@ from quorumlab.sim_core.hashing import canonical_json
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION
-from quorumlab.sim_core.results.records.record import (
+from quorumlab.sim_core.results.record import (
     PointFacts,
     RunRecord,
 )

@@ -11,10 +11,10 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.series import by_step, read_series, series_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.courses import Course, course_of
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.courses import Course, course_of
+from quorumlab.sim_core.results.record import RunRecord
 from quorumlab.sim_core.results.records.interventions import first_change
-from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.records.state_counts import count_names, with_zero_counts
 from quorumlab.sim_core.results.records.units import converted_series
 from quorumlab.sim_core.results.runs import Runs, positions

@@ -33,8 +33,8 @@ import pyarrow as pa
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.results.lists import without_metrics
+from quorumlab.sim_core.results.record import PointFacts, PointOrigin
 from quorumlab.sim_core.results.records.categories import CATEGORIES, UNKNOWN
-from quorumlab.sim_core.results.records.record import PointFacts, PointOrigin
 from quorumlab.sim_core.results.runs import Runs, objects, positions
 from quorumlab.sim_core.results.tables.run_tables import RunTables, table_names
 from quorumlab.sim_core.runs.planning.plan import BASE_POINT

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.earlier.dictionaries import typed_keys
 from quorumlab.sim_core.results.frame import Frame
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.record import RunRecord
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.tables.containers import dictionary_keys
 from quorumlab.sim_core.results.tables.joined import FEWEST_JOINED, JoinedCopies, join_key

@@ -11,8 +11,8 @@ import numpy as np
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.results.outcomes.formulas import is_length_ambiguous
+from quorumlab.sim_core.results.record import PointFacts, RunRecord
 from quorumlab.sim_core.results.records.categories import CATEGORIES
-from quorumlab.sim_core.results.records.record import PointFacts, RunRecord
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.tables.run_tables import RunTables, table_names
 from quorumlab.sim_core.runs.points.point_values import plain_name

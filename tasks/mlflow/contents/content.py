@@ -28,7 +28,7 @@ from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
-from quorumlab.sim_core.results.records.record import RunRecord, Stored
+from quorumlab.sim_core.results.record import RunRecord, Stored
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.runs import Rows, Runs, positions
 from quorumlab.sim_core.results.series.steps import StepsOf

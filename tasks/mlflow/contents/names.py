@@ -30,7 +30,7 @@ from quorumlab.sim_core.ledger.earlier.releases import with_release
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records.record import PointFacts
+from quorumlab.sim_core.results.record import PointFacts
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.points.slices import PART

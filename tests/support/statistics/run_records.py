@@ -13,7 +13,7 @@ import numpy as np
 
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
-from quorumlab.sim_core.results.records.record import PointFacts, RunRecord
+from quorumlab.sim_core.results.record import PointFacts, RunRecord
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, merged
 

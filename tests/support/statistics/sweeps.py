@@ -11,8 +11,8 @@ import numpy as np
 
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.results.courses import course_of
 from quorumlab.sim_core.results.outcomes.choice import with_outcomes
-from quorumlab.sim_core.results.records.courses import course_of
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from tests.support.statistics.run_records import as_runs, record

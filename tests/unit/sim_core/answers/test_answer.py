@@ -18,9 +18,9 @@ from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.ranking import Ending
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.selection import Race, select_best
+from quorumlab.sim_core.results.courses import course_of
 from quorumlab.sim_core.results.means.intervals import point_intervals
-from quorumlab.sim_core.results.records.courses import course_of
-from quorumlab.sim_core.results.records.record import Timing
+from quorumlab.sim_core.results.record import Timing
 from quorumlab.tasks.prefect.artifacts import verdict_rows
 from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.report.page import ReportData, write_report

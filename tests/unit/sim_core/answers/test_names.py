@@ -9,7 +9,7 @@ from quorumlab.sim_core.inference.changes.regression import compare_versions
 from quorumlab.sim_core.inference.factors import points_from
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
-from quorumlab.sim_core.results.records.record import PointOrigin
+from quorumlab.sim_core.results.record import PointOrigin
 from tests.support.statistics.run_records import as_runs, record
 
 

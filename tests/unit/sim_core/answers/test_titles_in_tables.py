@@ -2,7 +2,7 @@
 
 from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.of_points import findings_of_points
-from quorumlab.sim_core.results.records.record import PointOrigin
+from quorumlab.sim_core.results.record import PointOrigin
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 from quorumlab.tasks.report.page import ReportData, report_page
 from quorumlab.tasks.report.paper import write_paper

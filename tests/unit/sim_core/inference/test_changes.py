@@ -7,7 +7,7 @@ from scipy import stats
 from quorumlab.sim_core.answers.of_changes import findings_of_changes
 from quorumlab.sim_core.inference.changes.regression import compare_versions, same_points
 from quorumlab.sim_core.inference.question import Question
-from quorumlab.sim_core.results.records.courses import course_of
+from quorumlab.sim_core.results.courses import course_of
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 from tests.support.statistics.hall import both_tests
 from tests.support.statistics.run_records import as_runs, changed, record, records

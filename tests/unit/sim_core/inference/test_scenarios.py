@@ -10,7 +10,7 @@ from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
 from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
-from quorumlab.sim_core.results.records.record import PointOrigin
+from quorumlab.sim_core.results.record import PointOrigin
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.figures import Figure
 from tests.support.statistics.run_records import as_runs, changed, rows_of, with_changes

@@ -9,7 +9,7 @@ from quorumlab.sim_core.answers.comparisons.cautions import worded
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.means.intervals import point_intervals
-from quorumlab.sim_core.results.records.record import Stored, Timing
+from quorumlab.sim_core.results.record import Stored, Timing
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from tests.support.commands.inline import run_inline

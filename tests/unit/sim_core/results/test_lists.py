@@ -6,7 +6,7 @@ import pytest
 
 from quorumlab.sim_core.model_process.reading.report import Report
 from quorumlab.sim_core.results.lists import with_lists_read
-from quorumlab.sim_core.results.records.record import PointFacts, RunRecord
+from quorumlab.sim_core.results.record import PointFacts, RunRecord
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.records.stored import stored_group
 

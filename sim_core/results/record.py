@@ -12,7 +12,7 @@ from fractions import Fraction
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.results.records.courses import Course
+from quorumlab.sim_core.results.courses import Course
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.text.doubts import Doubt
 
