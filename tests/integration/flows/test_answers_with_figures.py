@@ -200,7 +200,7 @@ class Stepped:
 def test_single_curve_is_described_by_both_its_ends(model, x, more):
     study = f"model: q.py:{model}\nexperiment: {{seeds: [1, 3]}}\nfigures: {{f: {{x: {x}, y: q}}}}"
     write({"q.py": FALLING, "conf/study/ends.yaml": study})
-    done = attempt("+study=ends", f"experiment.name={model}", "output.tables=true", *more)
+    done = attempt("+study=ends", f"experiment.name=ends-{model}", "output.tables=true", *more)
     first, last, *_ = (line for line in done.out.splitlines() if line.startswith("•"))
     assert "the first value of q is 92" in first
     assert re.search("(the last value of q|q at the last step) is 63", last)
