@@ -44,6 +44,7 @@ class Details(TypedDict, total=False):
     empty: list[str]  # the empty containers; "" is the whole result
     tables_of_conditions: dict[str, Any]  # only of releases up to 0.9.0; see `earlier.results`
     table_columns: list[str]  # see `runs.records.stored.TABLE_COLUMNS`
+    uncounted: list[str]  # see `results.records.state_counts.UNCOUNTED`
 
     # Of the one run that is checked
     reproducible: bool

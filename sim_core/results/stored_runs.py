@@ -39,7 +39,7 @@ from quorumlab.sim_core.results.record import (
     Stored,
     Timing,
 )
-from quorumlab.sim_core.results.records.state_counts import with_all_states
+from quorumlab.sim_core.results.records.state_counts import with_all_states, without_uncounted
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import series_of, with_courses
@@ -141,7 +141,8 @@ def read_runs(
     has_rows = _is_set(experiment, WITHIN)
     if has_earlier_results(experiment.config):
         runs = _with_todays_notes(ledger, runs, has_within=has_rows)
-    runs = with_all_states(with_lists_read(runs, advises=not (defined or has_rows)))
+    runs = with_lists_read(without_uncounted(runs), advises=not (defined or has_rows))
+    runs = with_all_states(runs)
     if has_rows:
         from quorumlab.sim_core.results.tables.rows import as_rows  # imports pandas
 
@@ -179,7 +180,8 @@ def _with_todays_notes(ledger: Ledger, runs: Runs, *, has_within: bool) -> Runs:
             {name: series[name] for name in longest.reported[0] if name in series}
         )
     ]
-    completed, columns = runs, dict[str, list[str]]()
+    completed = runs
+    columns: dict[str, list[str]] = {}
     if any(runs.detail(TABLES)):
         from quorumlab.sim_core.results.tables.lookups import with_all_cells  # imports pandas
 

@@ -31,10 +31,8 @@ from quorumlab.sim_core.user_models.binding.detect import (
     default_parameters,
     detected,
     with_binding,
-    with_dictionaries,
 )
 from quorumlab.sim_core.user_models.binding.hydra_app import check_composition, defaults_of_app
-from quorumlab.sim_core.user_models.binding.states import with_states
 from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
 from quorumlab.sim_core.user_models.binding.trials.first_steps import is_last_word
 from quorumlab.sim_core.user_models.binding.trials.formulas import expect_unambiguous
@@ -155,9 +153,7 @@ class ExternalBinder(Binder):
         loaded = loaded_model_of(given)
         has_steps = values["simulation"]["steps"] not in (None, OPEN)
         found = detected(given, loaded, has_steps=has_steps, experiment=values, trials=self._trials)
-        found = with_dictionaries(found, loaded, values, self._trials)
         expect_stepped(found, loaded)
-        found = with_states(found, loaded, values, self._trials)
         expect_unambiguous(found, loaded, values, self._trials)
         expect_identified_rows(found, loaded, values, self._trials)
         return values | {

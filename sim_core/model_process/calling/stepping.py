@@ -154,6 +154,7 @@ class Stepper:
         self.stop_period = 1 if self.looks_for_end else period_of_stop(self.stop_when, self.period)
         self.members = Members()
         self.may_read_again = request["collect"].get("again") is not False
+        self.reads_initial_state = "initial_state" in binding.get("extras", ())
         self.reads_arrays = "arrays" in binding.get("extras", ())
         self.reads_dictionaries = "dictionaries" in binding.get("extras", ())
         self.types: dict[Any, str] = {}
@@ -230,7 +231,7 @@ class Stepper:
             catch_up(collector.collector, self.model)
             collector.before_step()
         if not self.length:
-            self._note_initial_state(self.collectors)
+            self._note_initial_state(self.collectors, is_read_now=self.reads_initial_state)
         if self.simulator is not None:
             self.simulator.run_for(1)
         elif hasattr(type(self.model), "run_for") and is_from(type(self.model), "mesa"):
@@ -264,15 +265,16 @@ class Stepper:
         }
         return self.report.with_counts(self._metrics(collected))
 
-    def _note_initial_state(self, collectors: Collection[Collector]) -> None:
+    def _note_initial_state(
+        self, collectors: Collection[Collector], *, is_read_now: bool = False
+    ) -> None:
         """Keep what some collectors hold, or else what a recorder will store, as step 0."""
         self.report.step = -1  # the ledger counts from the first step
-        values = self._collected(
-            {
-                each.name: newest(each.collector) if each in collectors else {}
-                for each in self.collectors
-            }
-        )
+        held = {
+            each.name: newest(each.collect_now() if is_read_now else each.collector)
+            for each in collectors
+        }
+        values = self._collected({each.name: held.get(each.name, {}) for each in self.collectors})
         recorder = recorder_of(self.model) if hasattr(type(self.model), "run_for") else None
         if recorder and not (
             self.length or self.collectors or optional(self.model, "metrics", None)

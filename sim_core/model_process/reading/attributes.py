@@ -278,20 +278,6 @@ def _numbers_in(dictionary: dict[Any, Any], depth: int = 1) -> Values:
     return found
 
 
-def may_have_results_in_dictionaries(model: Any, parameters: Collection[str]) -> bool:
-    """Return whether a dictionary has numbers, or may get them because it is still empty."""
-    return any(
-        isinstance(value, dict) and (_numbers_in(value) or _is_unfilled(value))
-        for _, value in _own_attributes(model, parameters, Report())
-    )
-
-
-def _is_unfilled(dictionary: dict[Any, Any]) -> bool:
-    return all(
-        each is None or (isinstance(each, dict) and not each) for each in dictionary.values()
-    )
-
-
 def unread_attributes(
     model: Any, parameters: Collection[str], metrics: Collection[str]
 ) -> list[str]:

@@ -17,8 +17,8 @@ A *state* is such a value of an agent. `StateCounts` gives a metric for each sta
 All members of an enum are counted from the first step. A string is unknown until an agent has it, and
 the earlier steps may be stored by then. `results/records/state_counts.py` fills in those zeros.
 
-Counts are series, so they do change the hash chain. They are therefore read only if the binding has
-the correction `states` (`user_models/binding/states.py`).
+A variable with too many values is not counted. The last response names it, and no run of the experiment
+then has its counts.
 """
 
 from __future__ import annotations
@@ -84,9 +84,6 @@ def count_states(values: Sequence[Any]) -> dict[str, int]:
 class StateCounts:
     """The states that the agents of a run have had so far, and their counts in the present step."""
 
-    given_up: tuple[str, ...] = ()
-    """The counts of the variables that have passed `MAX_STATES`. Their series are incomplete."""
-
     def __init__(self) -> None:
         self.states: dict[str, list[str]] = {}
         """By variable, in the order of their first appearance."""
@@ -102,7 +99,6 @@ class StateCounts:
             return
         if len(states) > (MAX_STATES if variable in self.states else MAX_FIRST_STATES):
             self.too_many.add(variable)
-            self.given_up += tuple(f"{variable}.{state}" for state in self.states.pop(variable, ()))
             self.present.pop(variable, None)
             return
         self.states[variable] = states
@@ -115,8 +111,3 @@ class StateCounts:
             for variable, counts in self.present.items()
             for state in self.states[variable]
         }
-
-    @property
-    def has_groups(self) -> bool:
-        """Whether some state has several agents or none. The names of a few agents have one each."""
-        return any(count != 1 for count in self.metrics().values())

@@ -148,10 +148,10 @@ class Report(FoundParts):
 
     def _shapes(self) -> Values:
         """Return what the metrics do not show of lists and dictionaries, as details of the run."""
-        given_up = self.counts.given_up if self.counts is not None else ()
         shapes = {
             "list_groups": self.list_groups,
             "empty": sorted(self.empty),
-            "table_columns": sorted({*self.table_columns, *given_up}),
+            "table_columns": sorted(self.table_columns),
+            "uncounted": sorted(self.counts.too_many) if self.counts is not None else [],
         }
         return {kind: names for kind, names in shapes.items() if names}

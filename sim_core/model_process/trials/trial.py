@@ -28,8 +28,7 @@ from ..calling.stopping import has_stopped, is_boolean, stop_flag_of
 from ..hooks import before_call
 from ..messages import Response
 from ..protocol import Values
-from ..reading.attributes import may_have_results_in_dictionaries, optional
-from ..reading.categories import StateCounts
+from ..reading.attributes import optional
 from ..reading.collections_log import notes_of
 from ..reading.collectors import (
     Collector,
@@ -37,7 +36,6 @@ from ..reading.collectors import (
     mesa_count,
     numbers_of,
     random_state,
-    undisturbed,
 )
 from ..reading.kept_tables import keep
 
@@ -51,7 +49,6 @@ MOST_STEPS = 20
 def try_out(stepper: Stepper, horizon: int) -> Values:
     """Take the first steps, and return the fields of quorumlab's `FirstLook`."""
     running = _kind_of_running(stepper.model)
-    stepper.reads_dictionaries = True
     stepper.looks_for_end = False
     orders = [_Order(each) for each in stepper.find_collectors()]
     with ExitStack() as hooks:  # with `reimport`, runs may use the same DataCollector class
@@ -64,11 +61,8 @@ def _first_look(
     stepper: Stepper, horizon: int, orders: list[_Order], running: str | None
 ) -> Values:
     names: Values = {}
-    counts = stepper.report.counts = StateCounts()
-    has_states = False
     while stepper.length < min(horizon, MOST_STEPS) and not has_stopped(stepper.model):
         names.update(stepper.step())
-        has_states |= counts.has_groups
         running = running or _kind_of_running(stepper.model)
         for order in orders:
             order.after_step(stepper.length)
@@ -80,16 +74,10 @@ def _first_look(
         "can_end": running == "boolean" or stop_flag_of(type(stepper.model)) is not None,
         "source": stepper.source,
         "metrics": list(names),
-        "has_dictionaries": stepper.falls_back and _has_dictionaries(stepper),
-        "has_states": has_states,
+        "collects_initial_state": any(each.collects_initial_state for each in orders),
         "collects": {each.collector.name: each.timing for each in orders},
         "changed_later": sorted({name for each in orders for name in each.changed_later}),
     }
-
-
-def _has_dictionaries(stepper: Stepper) -> bool:
-    with undisturbed(stepper.model):
-        return may_have_results_in_dictionaries(stepper.model, stepper.parameters)
 
 
 def sample_tables(stepper: Stepper, horizon: int) -> Response:
@@ -119,6 +107,9 @@ class _Order:
     def __init__(self, collector: Collector) -> None:
         self.collector = collector
         self.changed_later = set[str]()
+        self.collects_initial_state = False
+        self._opening: list[bool] | None = []
+        """In the first step: for each collection, whether the reporters still had their initial values."""
         self._has_changed_before = False
         self._has_changed_after = False
         self._has_drawn_after = False
@@ -139,6 +130,8 @@ class _Order:
         def note(collector: Any, *_: Any, **__: Any) -> None:
             if collector is own:
                 self._states.append(random_state(model))
+                if self._opening is not None:
+                    self._opening.append(bool(self._before) and not self.has_changed())
                 self._follows_a_change |= any(o.has_changed() for o in orders if o is not self)
 
         if hasattr(type(own), "collect"):
@@ -175,6 +168,9 @@ class _Order:
         states = [*self._states, random_state(self.collector.model)]
         before = self._before
         after = self._read()
+        if self._opening and len(self._opening) > 1:
+            self.collects_initial_state = self._opening[0]
+        self._opening = None
         if self.collector.current is not None:
             self._has_collected = True
             self._has_drawn_after |= states[0] == states[-2] != states[-1]

@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
-from typing import Any
 
 import numpy as np
 
@@ -22,6 +21,7 @@ from quorumlab.sim_core.results.outcomes.formulas import (
 )
 from quorumlab.sim_core.results.record import RunRecord
 from quorumlab.sim_core.results.records.categories import with_shares
+from quorumlab.sim_core.results.records.state_counts import too_many_states, uncounted_variables
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import (
     knows_length,
@@ -44,7 +44,7 @@ from quorumlab.sim_core.settings.metrics.expressions import (
 )
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, directed
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.text.messages import expect_known, similar_names
 
 NO_VALUES = np.empty(0)
 
@@ -96,9 +96,17 @@ def _with_plain_expressions(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -
         return _with_thresholds(with_expressions(ledger, runs, others), thresholds)
     ended = runs[runs.has_result]
     stored = stored_series(ledger, ended, with_columns=True)
-    for each in filter(None, (parse_expression(text, stored) for text in wanted)):
-        if ended and all(_lacks(details, each.series) for details in ended.details):
-            stored.setdefault(each.series, each.series)
+    asked = {text: each.series for text in wanted if (each := parse_expression(text, stored))}
+    empty = {name for name in asked.values() if name not in stored and _is_empty(ended, name)}
+    unseen_keys = sorted(empty.difference(*ended.detail("empty", ())))
+    misspelt = {name for name in unseen_keys if _is_misspelt(name, stored)}
+    wanted = [text for text in wanted if asked.get(text) not in misspelt]
+    stored |= {name: name for name in empty}
+    runs = runs.with_warnings(
+        Doubt("unseen-key", "No run has had {subjects}, so it counts as empty", (name,))
+        for name in unseen_keys
+        if name not in misspelt
+    )
     expressions = {
         text: replace(parsed, series=stored[parsed.series], clock=stored.get(parsed.clock or ""))
         for text in wanted
@@ -143,10 +151,19 @@ def _with_plain_expressions(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -
     )
 
 
-def _lacks(details: Mapping[str, Any], name: str) -> bool:
-    """Return whether a name stands for an empty list. A `defaultdict(list)` may have it as a table."""
-    is_table = any(f"{name}.".startswith(f"{table}.") for table in descriptions(details))
-    return is_in_empty(details, name) and not is_table
+def _is_empty(runs: Runs, name: str) -> bool:
+    """Return whether a name is an empty list in all runs. A `defaultdict(list)` may have it as a table."""
+    tables = (table for details in runs.details for table in descriptions(details))
+    is_table = any(f"{name}.".startswith(f"{table}.") for table in tables)
+    return bool(runs) and not is_table and all(is_in_empty(each, name) for each in runs.details)
+
+
+def _is_misspelt(name: str, known: Iterable[str]) -> bool:
+    """Return whether a key of a dictionary closely resembles one that the runs have."""
+    dictionary, dot, key = name.rpartition(".")
+    prefix = dictionary + dot
+    keys = [each.removeprefix(prefix) for each in known if each.startswith(prefix)]
+    return bool(similar_names(key, keys, likeness=0.75))
 
 
 def _with_thresholds(runs: Runs, thresholds: Mapping[str, Threshold]) -> Runs:
@@ -257,6 +274,9 @@ def expect_named(ledger: Ledger, runs: Runs, names: Iterable[str], key: str = ""
         if (formula := arithmetic_in(name)) is not None:
             results = [name for name in formula.operands if not is_numeric_setting(runs, name)]
             expect_named(ledger, with_expressions(ledger, runs, results), results, key)
+        for variable in uncounted_variables(runs):
+            if f"{variable}." in name:
+                raise ConfigurationError(str(too_many_states(variable)), key=key)
         if name in runs.meanings.lists:
             raise ConfigurationError(
                 f"{name} is a list in each run, and has no clock, so its name stands for no number",

@@ -29,8 +29,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from quorumlab.sim_core.results.runs import Flags, Runs
+from quorumlab.sim_core.runs.records.stored import TABLE_COLUMNS, table_columns
 from quorumlab.sim_core.settings.metrics.expressions import last_of
 from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES, under_own_names
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import similar_names
 
 if TYPE_CHECKING:  # comparing a table must not need its libraries
@@ -38,6 +40,8 @@ if TYPE_CHECKING:  # comparing a table must not need its libraries
 
 STATES = "states"
 """Key in a run's details: the states of each agent variable that the run has counted."""
+UNCOUNTED = "uncounted"
+"""Key in a run's details: the variables of agents with too many values. No run keeps their counts."""
 COUNTERS = "counters"
 """Key in a run's details: each counter's metric `names`, its `steps`, and its flag `at_end`.
 
@@ -51,6 +55,37 @@ def _all_states(runs: Runs) -> dict[str, list[str]]:
         for variable, states in run_states.items():
             seen_states.setdefault(variable, {}).update(dict.fromkeys(states))
     return {variable: list(states) for variable, states in seen_states.items()}
+
+
+def uncounted_variables(runs: Runs) -> set[str]:
+    """Return the variables of agents that have had too many values in any run."""
+    return set().union(*runs.detail(UNCOUNTED, ()))
+
+
+def without_uncounted(runs: Runs) -> Runs:
+    """Return the runs with the counts of those variables noted as incomplete, so that no run keeps them."""
+    uncounted = uncounted_variables(runs)
+    states = {name: own for name, own in _all_states(runs).items() if name in uncounted}
+    if not states:
+        return runs
+    incomplete = [f"{name}.{state}" for name, own in states.items() for state in own]
+
+    def noted(details: Mapping[str, Any]) -> Mapping[str, Any]:
+        kept = {name: own for name, own in details.get(STATES, {}).items() if name not in states}
+        return {**details, STATES: kept, TABLE_COLUMNS: [*table_columns([details]), *incomplete]}
+
+    warnings = map(too_many_states, states)
+    return runs.with_columns(details=map(noted, runs.details)).with_warnings(warnings)
+
+
+def too_many_states(variable: str) -> Doubt:
+    """Return the warning that a variable of agents is not counted."""
+    return Doubt(
+        "too-many-states",
+        f"The agents are not counted by {variable}, because it has too many different values in a run",
+        (variable,),
+        f"To count those with one value at the end, write {variable}.count[{variable.rpartition('.')[2]}=VALUE].",
+    )
 
 
 def _all_counters(runs: Runs) -> dict[str, list[str]]:

@@ -7,7 +7,6 @@ that is not enough on one *trial* of a few steps. A setting of the user's always
 - `seeds.py` decides which parameters take a seed.
 - `given_seeds.py` checks that the seeds of an experiment fit those parameters, and are not shared.
 - `attribute_advice.py` proposes a function for a class that cannot be bound as it is.
-- `states.py` decides whether agents are counted in each state.
 - `trials/` has the short runs that these decisions and the checks before an experiment need.
 
 For `def shop(tills=2, seed=None)`, the description is enough: the model is called once for each run, and

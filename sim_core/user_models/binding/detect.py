@@ -61,6 +61,7 @@ from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.pool import described
 from quorumlab.sim_core.user_models.settings.binding import (
     FURTHER_PLACES,
+    INITIAL_STATE,
     Binding,
     FirstLook,
     Kind,
@@ -77,7 +78,6 @@ from quorumlab.sim_core.user_models.settings.run_length import max_steps_of
 
 SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})
 """Libraries with generators of their own, which quorumlab seeds."""
-DICTIONARIES = "dictionaries"
 
 
 def detected(
@@ -176,28 +176,6 @@ def default_parameters(settings: ExternalSettings, loaded: LoadedModel) -> dict[
     return recorded(settings.model_copy(update={"parameters": {}}), signature, kind, seed_names)
 
 
-def with_dictionaries(
-    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any], trials: Trials
-) -> ExternalSettings:
-    """Return settings with which a stepped model that reports nothing has its dictionaries read.
-
-    `binder.py` calls this after `detected`.
-    """
-    binding = settings.binding
-    description = loaded.description
-    assert binding is not None
-    is_named = settings.collect.attributes or settings.collect.reporters
-    if binding.kind != "steps" or description["has_metrics"] or is_named:
-        return settings
-    if binding.trial is None and description["has_collector"]:
-        return settings
-    trial = binding.trial or trial_of(settings, loaded, binding, experiment, trials)
-    binding = binding.model_copy(update={"trial": trial, "source": binding.source or trial.source})
-    if trial.has_dictionaries:
-        binding = binding.with_extra(DICTIONARIES)
-    return settings.model_copy(update={"binding": binding})
-
-
 def with_binding(settings: ExternalSettings, loaded: LoadedModel) -> ExternalSettings:
     """Return settings that have a binding, also if a release before 0.3.0 has stored them."""
     if settings.binding is not None:
@@ -275,7 +253,10 @@ def _of_steps(
     guesses_reading = may_collect and settings.collect.again is None
     trial = None
     is_built = description["form"] == "function"
-    if is_built or guesses_reading or (guesses_stop and "running" in description["words"]):
+    is_named = settings.collect.attributes or settings.collect.reporters
+    guesses_source = not (is_named or description["has_metrics"] or description["has_collector"])
+    may_stop = guesses_stop and "running" in description["words"]
+    if is_built or guesses_reading or guesses_source or may_stop:
         trial = trial_of(settings, loaded, binding, experiment, trials)
     seen = trial or FirstLook()
     if seen.failure and seen.failure.startswith(NOT_STEPPED):
@@ -290,8 +271,8 @@ def _of_steps(
         read_again = tuple(name for name, timing in seen.collects.items() if timing == "first")
     elif settings.collect.again:
         read_again = ("*",)
-    if _may_name_arrays(settings, loaded):
-        binding = binding.with_extra("arrays")
+    if seen.collects_initial_state:
+        binding = binding.with_extra(INITIAL_STATE)
     guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
     runs = [name for name in description["signatures"] if name not in ("", "step")]
     own_way = None if description["named_method"] else next(iter(runs), None)
@@ -312,12 +293,6 @@ def _of_steps(
 
 def _true_keys(conditions: Mapping[str, object]) -> tuple[str, ...]:
     return tuple(name for name, is_so in conditions.items() if is_so)
-
-
-def _may_name_arrays(settings: ExternalSettings, loaded: LoadedModel) -> bool:
-    """Return whether `collect.attributes` may name arrays of NumPy, which are then read as agents."""
-    own = [name for name in settings.collect.attributes if "agents." not in name]
-    return bool(own) and "numpy" in loaded.checkout.version.modules
 
 
 def _can_end(stop_when: str | None, trial: FirstLook) -> bool:

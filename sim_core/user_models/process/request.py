@@ -45,6 +45,9 @@ from quorumlab.sim_core.user_models.settings.run_length import steps_to_request
 
 SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed", "max_steps")
 """The fields of the binding that the model's process needs."""
+ALWAYS_READ = ("states", "arrays", "dictionaries")
+ALWAYS_READ_SINCE = 3
+"""A run with an earlier stamp reads only those that its binding has among its `extras`."""
 
 
 @lru_cache(maxsize=256)
@@ -130,7 +133,10 @@ def prepared_request(
     request: Request = {
         "task": None,
         "binding": {name: getattr(binding, name) for name in SENT_FIELDS}
-        | {"extras": binding.all_extras},
+        | {
+            "extras": binding.all_extras
+            + (ALWAYS_READ if settings.stamp >= ALWAYS_READ_SINCE else ())
+        },
         "parameters": {
             k: v for k, v in loaded.call(settings).parameters.items() if k not in of_files
         },

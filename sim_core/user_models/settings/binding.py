@@ -34,7 +34,7 @@ from collections.abc import Sequence
 from operator import not_
 from typing import Any, Literal
 
-from pydantic import Field
+from pydantic import ConfigDict, Field
 
 from quorumlab.sim_core.schema import Added, Frozen
 from quorumlab.sim_core.text.doubts import Doubt
@@ -46,11 +46,15 @@ LIKE_A_SEED = re.compile(r"(?!(?:n|num|number)_)(.*_)?seed\d*", re.IGNORECASE)
 """The names that are refused if they stay fixed. One such as `num_seed` is a count."""
 FURTHER_PLACES = "nested_seeds"
 """The extra for a seed in a place that no signature declares, such as a dictionary of the study."""
+INITIAL_STATE = "initial_state"
+"""The extra for a model that collects its initial state within its first step."""
 STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"
 
 
 class FirstLook(Frozen):
     """What the trial of the model has shown. It is stored, and serves later experiments too."""
+
+    model_config = ConfigDict(extra="ignore")  # earlier releases have stored further findings
 
     answers: bool | None = None
     """Whether a command without braces answers a request in JSON."""
@@ -68,10 +72,8 @@ class FirstLook(Frozen):
     failure: str | None = None
     can_end: Added[bool | None] = None
     """Whether the model has a boolean `running`, with which it may end a run. None in older trials."""
-    has_dictionaries: Added[bool | None] = None
-    """Whether the model reports nothing, but has dictionaries. None in older trials."""
-    has_states: Added[bool | None] = None
-    """Whether a variable of agents is an enum or one of a few strings. None in older trials."""
+    collects_initial_state: bool = Field(default=False, exclude_if=not_)
+    """Whether the first step collects before any change, and then collects again."""
 
     @property
     def is_clear(self) -> bool:
@@ -114,8 +116,8 @@ class Binding(Frozen):
     """Settings that say only what would have been guessed. Run keys leave them out."""
     guessed: tuple[str, ...] = ()
     extras: Added[tuple[str, ...]] = ()
-    """What the runs do only for a model that needs it: they count `states`, read `arrays` or
-    `dictionaries`, or set `nested_seeds`."""
+    """What the runs do only for a model that needs it: they read its `initial_state`, or set
+    `nested_seeds`. Up to 0.9.0, that also held for counting `states`, and reading `arrays` or `dictionaries`."""
     corrections: tuple[str, ...] = ()
     """Only in bindings up to 0.8.0, whose run keys contain these names. Their extras are among them."""
     doubts: Added[tuple[Doubt, ...]] = ()

@@ -93,20 +93,6 @@ def is_last_word(trial: FirstLook, code: str, program: str, trials: Trials) -> b
     return len(tried) >= MAX_TRIALS and trial == tried[-1]
 
 
-def shows_states(
-    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any], trials: Trials
-) -> bool:
-    """Return whether a new trial finds states of agents. It serves all points that read the same."""
-    binding = binding_of(settings)
-    parameters = with_factors(settings.parameters, experiment)
-    settings = settings.model_copy(update={"parameters": parameters})
-    if missing(loaded.call(settings), binding, loaded.signature(settings)):
-        return False
-    key = f"states {loaded.checkout.version.code} {settings.program} {settings.collect.attributes}"
-    trial = trials.once(key, lambda: _try_out(settings, loaded, experiment))
-    return bool(trial.has_states)
-
-
 def with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> dict[str, Any]:
     """Return parameters with a value for each factor that will vary: the first, or a typical one."""
     first = {}

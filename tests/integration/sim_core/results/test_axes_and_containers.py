@@ -31,6 +31,9 @@ def indexed(seed=0):
 def namesakes(seed=0):
     return {"history": pd.DataFrame({"day": [0, 1], "ill": [1, 2]}), "ill": {11, 12 + seed}}
 
+def logged(seed=0):
+    return {"log": defaultdict(list, wait=[0, seed])}
+
 class Clinic:
     def __init__(self, seed=0):
         self.log, self.day, self.seed = defaultdict(list), 0, seed
@@ -44,11 +47,34 @@ class Clinic:
         strains = pd.DataFrame(rows, columns=["strain", "ill"])
         return {"n": self.day, "log": self.log, "strains": strains}
 """
+STORE = """
+import mesa
+
+class Store(mesa.Model):
+    def __init__(self, rng=None):
+        super().__init__(rng=rng)
+        self.stock = 100
+        self.datacollector = mesa.DataCollector({"stock": "stock"})
+
+    def step(self):
+        self.open()
+        self.stock -= 10
+        self.datacollector.collect(self)
+
+    def open(self):
+        if self.stock == 100:
+            self.datacollector.collect(self)
+
+class HalfDays(Store):
+    def open(self):
+        self.stock -= 1
+        self.datacollector.collect(self)
+"""
 
 
 @pytest.fixture(scope="module", autouse=True)
 def project(tmp_path_factory):
-    with shared_project(tmp_path_factory, {"m.py": MODELS}):
+    with shared_project(tmp_path_factory, {"m.py": MODELS, "store.py": STORE}):
         yield
 
 
@@ -106,3 +132,22 @@ def test_containers_of_a_stepped_model():
     assert values(results, "strains.wild") == [25] * 3
     assert values(results, "max(strains.variant)") == [4] * 3
     assert "strains.wild" not in results.steps  # it would lack its first step
+
+
+@pytest.mark.parametrize(
+    ("model", "stocks"), [("Store", {0: 100, 1: 90, 2: 80}), ("HalfDays", {1: 89, 2: 78})]
+)
+def test_first_collection_in_the_first_step_is_step_0_if_nothing_has_changed(model, stocks):
+    settings = ("simulation.steps=2", "experiment.replicates=1", "check_seed=false")
+    ran("--model", f"store.py:{model}", *settings, name=model)
+    assert quorumlab.load(model).steps.set_index("step")["stock"].to_dict() == stocks
+
+
+def test_misspelt_key_of_a_defaultdict_is_refused_and_an_unseen_one_is_empty():
+    results = results_of("logged")
+    assert values(results, "sum(log.wait)") == [1, 2, 3]
+    with pytest.raises(UserError, match=r"log\.wait"):
+        values(results, "sum(log.wiat)")
+    unseen = quorumlab.load("logged", metrics=["sum(log.deaths)"])
+    assert unseen.runs["sum(log.deaths)"].tolist() == [0, 0, 0]
+    assert any("No run has had log.deaths" in warning for warning in unseen.warnings)

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.user_models.binding import states
 from tests.support.commands.inline import call
 from tests.support.commands.projects import ran, shared_project
 
@@ -31,6 +30,17 @@ def allele(fitness=0.5, seed=0):
 
 class Person:
     health = "well"
+
+class Crowd:
+    day = 0
+
+    def __init__(self, n_parties=2, seed=0):
+        self.people = [Person() for _ in range(60)]
+        for number, person in enumerate(self.people):
+            person.party = f"party{number % n_parties}"
+
+    def step(self):
+        self.day += 1
 
 class Ward:
     def __init__(self, risk=0.0, seed=0):
@@ -131,17 +141,30 @@ def test_a_state_counts_zero_before_it_appears_and_in_runs_without_it():
     assert results.runs["people.health.ill"].max() > 0
 
 
-def test_an_experiment_starts_over_if_a_later_trial_finds_states_to_count(monkeypatch):
-    village = ("--model", "village.py:Village", "simulation.steps=30")
-    with monkeypatch.context() as first_trial:
-        first_trial.setattr(states, "_has_states", lambda *_: False)
-        old = ran(*village, "check_seed=false", name="village")
-    new = ran(*village, name="village")
-    (note,) = new.warnings
-    assert "read in another way than those of village, so the experiment starts over" in note
-    assert call("replay", old.keys[0]).code == 0
-    assert set(new.keys).isdisjoint(old.keys)
-    assert new.values("role.mean") == old.values("role.mean")
+def test_states_of_an_enum_are_outcomes_in_place_of_their_codes():
+    ran("--model", "village.py:Village", "simulation.steps=30", name="village")
     answer = answer_of("village")
     assert "the peak of role.TELLING" in answer
     assert "role.mean" not in answer
+
+
+CROWD = ("--model", "m.py:Crowd", "simulation.steps=2", "collect.attributes=[day,people.party]")
+
+
+def test_states_are_counted_whichever_point_is_tried_first():
+    ran("-m", *CROWD, "parameters.n_parties=20,2", name="parties")
+    means = quorumlab.load("parties").means.set_index("n_parties")
+    assert means["people.party.party1"].to_dict() == {20: 3, 2: 30}
+
+
+def test_no_run_has_counts_if_one_has_too_many_states():
+    ran("-m", *CROWD, "parameters.n_parties=2,30", "+outcomes.size=people.party.count", name="many")
+    results = quorumlab.load("many")
+    assert not [name for name in (*results.runs, *results.steps) if "party1" in name]
+    with pytest.raises(quorumlab.UserError, match="too many different values") as refusal:
+        quorumlab.load("many", metrics=["max(people.party.party1)"])
+    advised = "people.party.count[party=VALUE]"
+    assert advised in str(refusal.value)
+    name = advised.replace("VALUE", "party1")
+    means = quorumlab.load("many", metrics=[name]).means.set_index("n_parties")
+    assert means[name].to_dict() == {2: 30, 30: 2}
