@@ -82,18 +82,20 @@ def is_frozen(config: ExperimentConfig) -> bool:
 
 
 def expect_same_variables(named: NamedPlan) -> None:
-    """Check that the runs which an experiment has already have read today's variables.
+    """Check that the runs which an experiment has already have used today's variables and libraries.
 
     Raises:
         ConfigurationError: they have not.
     """
     if named.use is None or named.use.existing is None or not is_frozen(named.config):
         return
+    from quorumlab.sim_core.user_models.reuse.frozen import changed_late_libraries
     from quorumlab.sim_core.user_models.reuse.stored_use import changed_variables_of
 
     with opened(named.config.workspace) as (_, ledger):
         for settings in _one_of_each_version(named):
-            if names := changed_variables_of(ledger, settings.code, named.name):
+            names = changed_variables_of(ledger, settings.code, named.name)
+            if names := names or changed_late_libraries(ledger, settings, named.name):
                 raise ConfigurationError(
                     f"the runs of {named.name} have read {listed(names)}, which is different now",
                     advice="Restore it, or use quorumlab run to simulate with the current values",

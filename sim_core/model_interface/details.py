@@ -34,6 +34,7 @@ class Details(TypedDict, total=False):
     used: Mapping[str, Any]  # what the run used of its version; see `versions.use.UsedFiles`
     inputs: dict[str, str]  # hashes of the files that it used beyond the version
     variables: dict[str, str]  # hashes of what it read; see `user_models.read_variables`
+    libraries: dict[str, str]  # those that only the run has imported; see `late_libraries`
     incidental: dict[str, str]  # see there too
     reaches_out: bool  # it has used a server or another program; see `flows.launching.runs_check`
     uses_server: bool  # it has connected to a server, so only its own experiment reuses it

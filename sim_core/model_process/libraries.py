@@ -11,6 +11,7 @@ import importlib.util
 import json
 import os
 import sys
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -26,7 +27,8 @@ user's `isolation`, and whether the process `forks`."""
 SHARE_AT = "QUORUMLAB_SHARE_AT"
 """Variable that asks for `shared_libraries`, with the address at which the server is to listen."""
 MAX_HASHED_BYTES = 2**20
-"""Larger files of a library count by their size."""
+"""Larger files of a released library count by their size, since each release also changes small ones."""
+MODULE_SUFFIXES = (".py", ".so", ".pyd")
 AGENTS = "quorumlab.mesa"
 """Stands for the source of `AnomalyModel`, the only part of quorumlab that is a library for models."""
 AGENTS_PACKAGE = "sim_core.built_in.agents"
@@ -121,20 +123,45 @@ def _place_of(name: str) -> Path | None:
     return None
 
 
+def library_folders() -> list[str]:
+    """Return the folders in which this Python finds installed packages, in the order of its search."""
+    return [each for each in sys.path if each.endswith("-packages")]
+
+
+def installed_version(name: str, folders: Iterable[str]) -> str | None:
+    """Return the version of a top-level module in some `library_folders`, also those of another Python."""
+    for folder in map(Path, folders):
+        modules = (each for each in folder.glob(f"{name}.*") if each.suffix in MODULE_SUFFIXES)
+        if place := folder / name if (folder / name).is_dir() else next(modules, None):
+            return _version_of(name, place)
+    return None
+
+
 def _version_of(name: str, place: Path) -> str:
     """Return a release's number. A package from a folder or from git may change and keep its number."""
     prefix = f"{name.lower()}-"
-    for record in place.parent.glob("*.dist-info"):
+    records = list(place.parent.glob("*.dist-info"))
+    for record in records:
         if record.name.lower().startswith(prefix):
-            is_release = not (record / "direct_url.json").exists()
-            return record.stem[len(prefix) :] + ("" if is_release else f"+{_hash_of(place)}")
-    return _hash_of(place)
+            return record.stem[len(prefix) :] + (
+                "" if _is_release(record) else f"+{_hash_of(place)}"
+            )
+    # The package may be released under another name, as `sklearn` is.
+    lists = (record / "RECORD" for record in records if _is_release(record))
+    line = f"\n{place.name}{'/' if place.is_dir() else ','}".encode()
+    is_release = any(each.is_file() and line in b"\n" + each.read_bytes() for each in lists)
+    return _hash_of(place, is_release=is_release)
 
 
-def _hash_of(place: Path) -> str:
+def _is_release(record: Path) -> bool:
+    return not (record / "direct_url.json").exists()
+
+
+def _hash_of(place: Path, *, is_release: bool = False) -> str:
     digest = hashlib.sha256()
     for file in [place] if place.is_file() else sorted(place.rglob("*")):
         if file.is_file() and "__pycache__" not in file.parts:
             size = file.stat().st_size
-            digest.update(file.read_bytes() if size < MAX_HASHED_BYTES else str(size).encode())
+            is_read = size < MAX_HASHED_BYTES or not is_release
+            digest.update(file.read_bytes() if is_read else str(size).encode())
     return digest.hexdigest()[:12]

@@ -156,6 +156,7 @@ class Description(TypedDict, total=False):
     known: Values
     opened: Values
     libraries: dict[str, str]
+    library_folders: list[str]
     may_use_numpy: bool
     obstacle_to_fork: str | None
     starts_slowly: bool

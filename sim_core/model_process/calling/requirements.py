@@ -6,10 +6,10 @@ A command loads them in another process, where we cannot see which ones it has i
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Iterable
 from pathlib import Path
 
+from ..libraries import library_folders
 from ..opened import unnoticed
 
 REQUIRED = re.compile(r"^Requires-Dist: *([\w.-]+)(?!.*\bextra\b)", re.MULTILINE)
@@ -18,7 +18,7 @@ REQUIRED = re.compile(r"^Requires-Dist: *([\w.-]+)(?!.*\bextra\b)", re.MULTILINE
 @unnoticed()
 def indirect_versions(modules: Iterable[str]) -> dict[str, str]:
     """Return the installed packages that some top-level modules need, directly or not."""
-    folders = [Path(each) for each in reversed(sys.path) if each.endswith("-packages")]
+    folders = map(Path, reversed(library_folders()))
     records = [record for folder in folders for record in folder.glob("*.dist-info")]
     installed = {_normal(record.name.partition("-")[0]): record for record in records}
     direct = {package for module in modules for package in _packages_of(module, installed)}

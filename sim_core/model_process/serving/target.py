@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ..draws import DrawWatch
 from ..kinds.python_model import PythonModel
+from ..libraries import library_folders
 from ..messages import Description, Request, Response
 from ..programs import is_script, may_be_started, parts_of
 from ..protocol import Unusable
@@ -63,7 +64,10 @@ class Target:
 
     def describe(self) -> Description:
         """Return the facts from which quorumlab chooses the binding."""
-        return self._describe_model() | {"can_read_parquet": can_read_parquet()}
+        return self._describe_model() | {
+            "can_read_parquet": can_read_parquet(),
+            "library_folders": library_folders(),
+        }
 
     def _describe_model(self) -> Description:
         if isinstance(self.python, PythonModel):

@@ -6,7 +6,7 @@
     request.py        builds the request for a run
     responses/        turns the answers into what a run stores
 
-`isolation.py` decides where a run starts. `read_variables.py` and `shared_writing.py` handle what runs
-share beyond their private copies: environment variables, and files. `sim_core/model_process` is the
+`isolation.py` decides where a run starts. `read_variables.py`, `late_libraries.py` and `shared_writing.py`
+handle what runs share beyond their private copies: environment variables, libraries and files. `sim_core/model_process` is the
 other side.
 """

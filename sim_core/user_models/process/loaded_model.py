@@ -55,6 +55,11 @@ from quorumlab.sim_core.user_models.process.control.shared_libraries import (
 )
 from quorumlab.sim_core.user_models.process.control.slow_import import SlowImport
 from quorumlab.sim_core.user_models.process.isolation import Isolation
+from quorumlab.sim_core.user_models.process.late_libraries import (
+    Installed,
+    installed_in,
+    late_libraries,
+)
 from quorumlab.sim_core.user_models.process.read_variables import record_of
 from quorumlab.sim_core.user_models.process.shared_writing import this_writer
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
@@ -271,15 +276,23 @@ class LoadedModel:
                 known.clear()
 
     def beyond_files(self, events: Sequence[str]) -> Details:
-        """Return what a run stores about its variables, servers and programs, given its noted uses."""
+        """Return what a run stores about its variables, libraries, servers and programs, given its noted uses."""
         parts = parts_of(self.program)
-        return record_of(
+        record = record_of(
             events,
             self._inherited,
             fixed=self.fixed_variables,
             copied=self._job.env_copy,
             package=parts[0].partition(".")[0] if parts else "",
         )
+        if late := late_libraries(events, self.checkout.version.libraries, self.installed):
+            record["libraries"] = late
+        return record
+
+    @cached_property
+    def installed(self) -> Installed:
+        """Looks up a library in the model's Python, once that has started."""
+        return installed_in(self.description)
 
     def edited_files(self, settings: ExternalSettings, kind: str) -> EditedFiles:
         """Return the files that hold the model's parameters.

@@ -103,10 +103,9 @@ def record_of(
 def joined(earlier: Details, later: Details) -> Details:
     """Return the record of a run, given that of its steps before a checkpoint and that of the others."""
     record = earlier | later
-    if "variables" in earlier:
-        record["variables"] = earlier["variables"] | record["variables"]
-    if "incidental" in earlier:
-        record["incidental"] = earlier["incidental"] | record["incidental"]
+    for key in ("variables", "incidental", "libraries"):
+        if key in earlier:
+            record[key] = earlier[key] | record[key]
     return record
 
 

@@ -40,7 +40,7 @@ is deleted: a spoilt hash keeps its runs for the experiments that have them.
 The choice is made for all runs together, and another command may add a run right after it. So each result
 is tested once more when an experiment takes it (`can_reuse` and `can_share` in `provenance.py`), and so is
 each checkpoint (`resuming.has_same_inputs`). An environment variable that a run has read is an input
-like `prices.csv` (`read_variables.py`). No record shows a change at a URL or in the data of a server.
+like `prices.csv` (`read_variables.py`), and so is a library that only runs import (`late_libraries.py`). No record shows a change at a URL or in the data of a server.
 `flows/launching/runs_check.py` gives such a model a new code hash, as `fresh=true` does.
 
 `stored_trials` and `has_tried_reporters` look up what earlier experiments with the chosen code hash and
@@ -57,10 +57,12 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.user_models.process.late_libraries import Installed, changed_libraries
 from quorumlab.sim_core.user_models.reuse.stored_use import (
     changed_inputs,
     changed_variables_of,
     has_runs,
+    late_libraries_of,
     likely_code_hashes,
     used_in_version,
 )
@@ -82,6 +84,7 @@ class _Choice(NamedTuple):
 def with_code_hash(
     version: Version,
     libraries: dict[str, str],
+    installed: Installed,
     program: str,
     experiment: str | None,
     *,
@@ -93,7 +96,7 @@ def with_code_hash(
     choice = _Choice(of_files, {})
     if Workspace(version.workspace).has_ledger:
         with opened(version.workspace) as (_, ledger):
-            chooser = _Chooser(ledger, Contents(version), program)
+            chooser = _Chooser(ledger, Contents(version), installed, program)
             choice = chooser.choose(of_files, experiment, fresh=fresh)
     chosen = {"code": choice.code_hash, "outside": choice.changed_inputs}
     return Version(**version.model_dump() | chosen)
@@ -105,6 +108,7 @@ class _Chooser:
 
     ledger: Ledger
     today: Contents
+    installed: Installed
     program: str
 
     def choose(self, of_files: str, experiment: str | None, *, fresh: bool) -> _Choice:
@@ -137,9 +141,8 @@ class _Chooser:
             if then is None:
                 continue
             is_alike = Contents(then).hash == self.today.hash or self._all_runs_agree(then.code)
-            start = self.today.version.start
             is_alike = is_alike and not changed_variables_of(self.ledger, then.code, name)
-            if is_alike and not changed_inputs(self.ledger, then.code, start, name):
+            if is_alike and not self._changed_inputs(then.code, name):
                 return _Choice(then.code, then.outside)
         return None
 
@@ -165,9 +168,7 @@ class _Chooser:
             return _Choice(renewed, {})
         if not has_runs(self.ledger, code_hash):
             return None
-        # A run has read a file beyond the version, and that file is different now.
-        changed = changed_inputs(self.ledger, code_hash, self.today.version.start)
-        if changed:
+        if changed := self._changed_inputs(code_hash):
             return _Choice(content_hash([code_hash, changed]), changed)
         # The values stay out of the hash, since they may be secrets. A third value spoils the next hash too.
         if names := changed_variables_of(self.ledger, code_hash):
@@ -179,6 +180,12 @@ class _Chooser:
         if fresh:
             return _Choice(renewed, {})
         return None
+
+    def _changed_inputs(self, code_hash: str, experiment: str | None = None) -> dict[str, str]:
+        """Return the files and libraries beyond the version that a run has found otherwise."""
+        files = changed_inputs(self.ledger, code_hash, self.today.version.start, experiment)
+        records = late_libraries_of(self.ledger, code_hash, experiment)
+        return files | changed_libraries(records, self.installed)
 
     def borrowed(self) -> _Choice | None:
         """Return the latest code hash of another version whose runs hold for today's files.

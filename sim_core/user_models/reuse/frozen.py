@@ -23,6 +23,7 @@ import os
 import shutil
 from collections.abc import Collection, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.programs import (
@@ -36,6 +37,7 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine.operating_system import can_fork
 from quorumlab.sim_core.system.machine.paths import is_path, relative_name
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.process.late_libraries import changed_libraries, installed_in
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.pool import adopt, described, loaded_model_of
 from quorumlab.sim_core.user_models.reuse.earlier import EARLIER
@@ -58,6 +60,9 @@ from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.use import Contents
 from quorumlab.sim_core.versions.version import Kind, Version
 from quorumlab.sim_core.versions.written import WrittenFiles, is_redirected_output, note_own_files
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
 
 SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "workspace"})
 """The settings that decide what is frozen."""
@@ -110,7 +115,9 @@ def todays_version(
     loaded.is_for_workers = is_for_workers and is_forked and not source.templates and can_fork()
     libraries = described(loaded)["libraries"] | executable_of(source)
     program = name_of(source.program)
-    version = with_code_hash(draft, libraries, program, experiment, fresh=source.fresh)
+    version = with_code_hash(
+        draft, libraries, loaded.installed, program, experiment, fresh=source.fresh
+    )
     hold(version, {})
     adopt(loaded, version)
     return version
@@ -131,7 +138,10 @@ def with_installed_libraries(settings: ExternalSettings) -> Version:
         return stored
     here = stored.model_copy(update={"workspace": store.workspace, "start": store.start_of(stored)})
     libraries = installed | executable_of(settings)
-    code = with_code_hash(here, libraries, name_of(settings.program), None, fresh=False).code
+    lookup = loaded_model_of(settings).installed
+    code = with_code_hash(
+        here, libraries, lookup, name_of(settings.program), None, fresh=False
+    ).code
     version = Version(**stored.model_dump() | {"libraries": libraries, "code": code})
     hold(version, {})
     return version
@@ -256,6 +266,17 @@ def expect_unchanged(settings: ExternalSettings, experiment: str | None) -> None
     names += [name for name, found in executables if version.libraries.get(name) != found]
     if names:
         raise ConfigurationError(no_copy_of(names))
+
+
+def changed_late_libraries(
+    ledger: Ledger, settings: ExternalSettings, experiment: str
+) -> list[str]:
+    """Return the libraries that only an experiment's runs have imported, and that are different now."""
+    from quorumlab.sim_core.user_models.reuse.stored_use import late_libraries_of
+
+    if not (records := late_libraries_of(ledger, settings.code, experiment)):
+        return []
+    return list(changed_libraries(records, installed_in(described(loaded_model_of(settings)))))
 
 
 def _in_use(store: VersionStore, version: Version, program: str, names: list[str]) -> list[str]:

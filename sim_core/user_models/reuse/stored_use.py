@@ -29,7 +29,9 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.process.responses.resuming import Saved
 
 CODE_HASH, PROGRAM = (RUNS.c.config[key].as_string() for key in ("code", "program"))
-USED, INPUTS = (cast(SUMMARIES.c.details[key], Text) for key in ("used", "inputs"))
+USED, INPUTS, LIBRARIES = (
+    cast(SUMMARIES.c.details[key], Text) for key in ("used", "inputs", "libraries")
+)
 VARIABLES, INCIDENTAL, REACHES_OUT, USES_SERVER = (
     cast(SUMMARIES.c.details[key], Text)
     for key in ("variables", "incidental", "reaches_out", "uses_server")
@@ -97,6 +99,13 @@ def changed_variables_of(
     """
     records = _distinct(ledger, VARIABLES, code_hash, experiment)
     return list(map(in_words, changed_variables(records)))
+
+
+def late_libraries_of(
+    ledger: Ledger, code_hash: str, experiment: str | None = None
+) -> list[dict[str, str]]:
+    """Return the results' records of the libraries that only runs import. Empty ones are left out."""
+    return list(filter(None, _distinct(ledger, LIBRARIES, code_hash, experiment)))
 
 
 class UncheckedRun(NamedTuple):

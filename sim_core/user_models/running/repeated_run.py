@@ -14,6 +14,8 @@ from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Replicate
 from quorumlab.sim_core.runs.same_run import RunContent
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
+from quorumlab.sim_core.user_models.process.late_libraries import installed_in
+from quorumlab.sim_core.user_models.process.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.reuse.code_hash import with_code_hash
 from quorumlab.sim_core.user_models.running.run import ExternalRun
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
@@ -63,7 +65,9 @@ def renewed_version(settings: ExternalSettings, *, has_changed: bool) -> Version
     store = VersionStore(settings.workspace)
     old = store.version(settings.frozen)
     here = old.model_copy(update={"workspace": store.workspace, "start": store.start_of(old)})
-    code = with_code_hash(here, old.libraries, name_of(settings.program), None, fresh=True).code
+    installed = installed_in(described(loaded_model_of(settings)))
+    program = name_of(settings.program)
+    code = with_code_hash(here, old.libraries, installed, program, None, fresh=True).code
     named = BEYOND_FILES if has_changed else f"possibly {BEYOND_FILES}"
     changes = {"code": code, "outside": old.outside | {named: code}}
     version = Version(**old.model_dump() | changes)

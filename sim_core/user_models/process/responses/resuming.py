@@ -34,6 +34,7 @@ from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.runs.large_states import LargeState, Parts, TakenFile, expand
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.user_models.process.late_libraries import changed_libraries
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.read_variables import changed_variables
 from quorumlab.sim_core.user_models.process.responses.usage import usage_of
@@ -129,13 +130,14 @@ def unpacked(saved: Saved, loaded: LoadedModel) -> Iterator[Values]:
 
 
 def has_same_inputs(saved: Saved, loaded: LoadedModel) -> bool:
-    """Return whether a run finds the files and variables that its steps up to a checkpoint have used."""
+    """Return whether a run finds the files, variables and libraries that its steps up to a checkpoint have used."""
     checkout = loaded.checkout
     used = UsedFiles.of([vars(saved)])
     if used.contradicts(usage_of(checkout).contents):
         return False
     is_changed = changed_variables([saved.beyond.get("variables")])
-    return not (is_changed or used.changed_inputs(checkout.start))
+    has_other_library = changed_libraries([saved.beyond.get("libraries")], loaded.installed)
+    return not (is_changed or has_other_library or used.changed_inputs(checkout.start))
 
 
 def prove(
