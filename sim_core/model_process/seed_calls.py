@@ -42,6 +42,7 @@ WATCHED = {
     "random": ("seed",),
     "numpy.random": ("seed", "default_rng", "RandomState", "SeedSequence", "PCG64", "PCG64DXSM", "MT19937", "Philox", "SFC64"),
     "torch": ("manual_seed",),
+    "jax.random": ("key", "PRNGKey"),
 }  # fmt: skip
 OF_GLOBAL_GENERATORS = ("random.seed", "numpy.random.seed", "torch.manual_seed")
 TAKING_32_BITS = ("numpy.random.seed", "numpy.random.RandomState")
@@ -81,7 +82,10 @@ def plain_seed(given: Any) -> Any:
     if isinstance(given, (list, tuple, range)) or getattr(given, "ndim", 0) > 0:
         parts = [plain_seed(each) for each in given]
         return parts if all(isinstance(each, (int, list)) for each in parts) else None
-    return operator.index(given) if hasattr(given, "__index__") else None
+    try:
+        return operator.index(given)
+    except TypeError:  # also a value that JAX is tracing, which has no number yet
+        return None
 
 
 class SeedCalls:
@@ -278,7 +282,11 @@ def was_given(frame: FrameType, caller: FrameType, seed: Any) -> bool:
     """
     code = frame.f_code
     arguments = inspect.getargvalues(frame)
-    takes_seed = SEED_WORD.search(code.co_name) is not None
+    is_constructor = (
+        code.co_name == "__init__"
+    )  # its class may be named for seeds, as Flax's `Rngs`
+    function = type(arguments.locals.get("self")).__name__ if is_constructor else code.co_name
+    takes_seed = SEED_WORD.search(function) is not None
     pending = deque[tuple[bool, Any]]()
     for name in filter(None, [*arguments.args, arguments.keywords]):
         pending.append((takes_seed or bool(SEED_WORD.search(name)), arguments.locals.get(name)))

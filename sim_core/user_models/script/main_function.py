@@ -120,7 +120,10 @@ class MainFunction:
         request = self.request
         if request["kept_seeds"] is None and not self.found.has_unseeded:
             return
-        for name in (name for name in self._derived_seeds() if name in WATCHED):
+        names = [name for name in self._derived_seeds() if name in WATCHED]
+        if "jax" in self.loaded.description["libraries"]:  # it has no global generator
+            names.append("jax.random")
+        for name in names:
             yield f"seed_calls().watch(importlib.import_module({name!r}))"
         if self.spelled:
             yield f"seed_calls().package = {self.spelled['package']!r}"
