@@ -121,6 +121,7 @@ nav:
       - guides/services.md
       - guides/mlflow.md
       - guides/cluster.md
+      - guides/gpus.md
       - project/deployment.md
       - guides/upgrade.md
   - Reference:

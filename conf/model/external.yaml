@@ -30,6 +30,7 @@ requirements: [] # packages or requirements.txt, for Ray to install on a cluster
 resources: # what one run needs; points may have different values
   cpus: 1
   memory_mb: null
+  gpus: null # whole GPUs, or a share of one such as 0.25; 0: none; null: every run sees all
 
 collect:
   attributes: [] # attributes of the model to read as metrics

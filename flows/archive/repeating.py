@@ -53,6 +53,7 @@ from quorumlab.sim_core.runs.steps.series import decode_values
 from quorumlab.sim_core.runs.worker.batch import RunError
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings.experiment import ExecutorConfig
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.executors.open_executor import open_executor
@@ -141,10 +142,13 @@ def repeat(
 
 
 def _largest_needs(points: Iterable[ModelSettings]) -> Needs:
-    """Return enough CPUs and memory for the most demanding of the points."""
+    """Return enough resources for the most demanding point, but no more GPUs than this machine has."""
     requests = [point.resources for point in points if isinstance(point, ExternalSettings)]
     memory_mb = max((request.memory_mb for request in requests if request.memory_mb), default=None)
-    return Needs(max((request.cpus for request in requests), default=1), memory_mb)
+    gpus = max((request.gpus or 0 for request in requests), default=0)
+    gpus = min(gpus, len(usable_gpus()))
+    cpus = max((request.cpus for request in requests), default=1)
+    return Needs(cpus, memory_mb, gpus, max_gpus=gpus)
 
 
 def _runnable_settings(

@@ -25,6 +25,7 @@ from pathlib import Path
 import psutil
 
 from quorumlab.sim_core.system.folders.temporary import SHORT, TemporaryFolder
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 from quorumlab.sim_core.system.machine.operating_system import (
     MIB,
     usable_memory_mb,
@@ -115,6 +116,7 @@ def _run_head(shared: SharedRay, port: int, folder: str, service: Connection) ->
     try:
         address = start_head(
             num_cpus=usable_processors(),
+            num_gpus=len(usable_gpus()),
             _memory=int(usable_memory_mb() * MIB),
             object_store_memory=OBJECT_STORE_MB * MIB,
             include_dashboard=True,
@@ -127,7 +129,7 @@ def _run_head(shared: SharedRay, port: int, folder: str, service: Connection) ->
         service.send(SharedRay(shared.workspace, trouble=first_line(error)))
         return
     watched = [parent, *psutil.Process().children()]
-    service.send(SharedRay(shared.workspace, address))
+    service.send(SharedRay(shared.workspace, address, gpus=usable_gpus()))
     with suppress(psutil.NoSuchProcess):
         while all(process.status() != psutil.STATUS_ZOMBIE for process in watched):
             time.sleep(WATCH_SECONDS)

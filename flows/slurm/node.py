@@ -19,6 +19,7 @@ from pathlib import Path
 import psutil
 
 from quorumlab.flows.slurm.allocation import FAILED, READY, cpus_of_this_node, memory_of_this_node
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 
 MAX_FAILED_STARTS = 3
 HAS_STARTED = b"Ray runtime started"
@@ -130,6 +131,7 @@ class Node:
             *("ray", "start", "--block"),
             *(head_options if self._is_head else [f"--address={self._address}"]),
             f"--num-cpus={cpus_of_this_node()}",  # Ray would count the whole machine
+            f"--num-gpus={len(usable_gpus())}",
             *memory_options,
             f"--temp-dir={self._folder / 'ray'}",  # the default is the head node's path
             f"--labels={','.join(map('='.join, self._labels.items()))}",

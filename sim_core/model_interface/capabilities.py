@@ -174,6 +174,9 @@ class Placement(Capability):
     def load_in_worker(self) -> None:
         """Load libraries before each batch, in a worker whose process no user's program shares."""
 
+    def release_gpus(self) -> None:
+        """Free all GPU memory that the model holds on behalf of this process."""
+
 
 class LookAhead(Capability):
     """The model can do the work of several quick runs at once."""

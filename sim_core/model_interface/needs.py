@@ -16,17 +16,22 @@ class RunKind(NamedTuple):
     process: Hashable = None
     """Runs that differ in this value cannot share a process, so changing between them takes
     time."""
+    gpus: float = 0
 
 
 @dataclass(frozen=True)
 class Needs:
     """Resources, packages and files. None of them is part of a run key.
 
-    If points differ in CPUs or memory, `cpus` and `memory_mb` are the least that any of them needs.
+    If points differ, `cpus`, `memory_mb` and `gpus` are the least that any of them needs.
     """
 
     cpus: int = 1
     memory_mb: int | None = None
+    gpus: float = 0
+    """A number of whole devices, or a share of one."""
+    max_gpus: float = 0
+    """The most that any point needs."""
     requirements: tuple[str, ...] = ()
     """Lines for pip, for a node of a cluster that lacks the model's libraries."""
     pack: Callable[[Path], None] | None = None
@@ -43,18 +48,25 @@ class Needs:
 
     def kind_of(self, settings: Any) -> RunKind:
         """Return the kind of a point's runs."""
-        return self.by_point(settings) if self.by_point else RunKind(self.cpus, self.memory_mb)
+        if self.by_point:
+            return self.by_point(settings)
+        return RunKind(self.cpus, self.memory_mb, gpus=self.gpus)
 
     def of_point(self, settings: Any) -> Needs:
-        """Return the needs with the CPUs and memory of one point."""
+        """Return the needs with the CPUs, memory and GPUs of one point."""
         kind = self.kind_of(settings)
-        return replace(self, cpus=kind.cpus, memory_mb=kind.memory_mb)
+        return replace(self, cpus=kind.cpus, memory_mb=kind.memory_mb, gpus=kind.gpus)
 
-    def runs_at_once(self, cpus: float, memory_mb: float) -> int:
-        """Return how many runs fit on a machine.
+    def runs_at_once(self, cpus: float, memory_mb: float, gpus: float = 0) -> int:
+        """Return how many runs fit on a machine. A share of a GPU cannot span devices.
 
         >>> Needs(cpus=2).runs_at_once(9, 100), Needs(memory_mb=40).runs_at_once(9, 100)
         (4, 2)
+        >>> Needs(gpus=0.6).runs_at_once(9, 100, 2), Needs(gpus=2).runs_at_once(9, 100, 5)
+        (2, 2)
         """
         by_memory = memory_mb // self.memory_mb if self.memory_mb else cpus
-        return int(min(cpus // self.cpus, by_memory))
+        by_gpus = cpus
+        if self.gpus:
+            by_gpus = gpus * int(1 / self.gpus) if self.gpus < 1 else gpus // self.gpus
+        return int(min(cpus // self.cpus, by_memory, by_gpus))

@@ -68,6 +68,8 @@ def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> 
     return Needs(
         cpus=min(point.resources.cpus for point in points),
         memory_mb=min(point.resources.memory_mb or 0 for point in points) or None,
+        gpus=min(point.resources.gpus or 0 for point in points),
+        max_gpus=max(point.resources.gpus or 0 for point in points),
         requirements=tuple(lines),
         pack=partial(store.export, frozen),
         other_inputs=other_inputs,
@@ -79,7 +81,8 @@ def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> 
 
 def _kind_of(settings: ExternalSettings) -> RunKind:
     variables = frozenset(settings.hydra.job.env_set.items())
-    return RunKind(settings.resources.cpus, settings.resources.memory_mb, variables)
+    resources = settings.resources
+    return RunKind(resources.cpus, resources.memory_mb, variables, resources.gpus or 0)
 
 
 def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:

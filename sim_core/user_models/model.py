@@ -53,7 +53,7 @@ from quorumlab.sim_core.settings.metrics.meanings import Metric
 from quorumlab.sim_core.user_models.binder import ExternalBinder, expect_usable_parameters
 from quorumlab.sim_core.user_models.binding.given_seeds import ExternalSeed
 from quorumlab.sim_core.user_models.binding.trials.table_sizes import ExternalRecording
-from quorumlab.sim_core.user_models.process.pool import loaded_model_of
+from quorumlab.sim_core.user_models.process.pool import end_gpu_processes, loaded_model_of
 from quorumlab.sim_core.user_models.reuse.frozen import (
     SOURCE_KEYS,
     save_versions,
@@ -167,6 +167,10 @@ class External(
         from quorumlab.sim_core.user_models.cluster import on_node
 
         return on_node(settings, folder, is_installed=is_installed)
+
+    def release_gpus(self) -> None:
+        """End the model's processes that have GPUs."""
+        end_gpu_processes()
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
         """Return the digest of a step's values, without the undefined ones.

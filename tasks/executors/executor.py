@@ -40,8 +40,8 @@ class Executor(ABC):
     def _workers(self) -> str:
         """Describe the number and kind of the workers."""
 
-    def node_sizes(self) -> list[tuple[float, float]] | None:
-        """Return the CPUs and MiB of each cluster node, or None if only this machine is used."""
+    def node_sizes(self) -> list[tuple[float, float, float]] | None:
+        """Return the CPUs, MiB and GPUs of each cluster node, or None if only this machine is used."""
         return None
 
     def figures(self) -> dict[str, float]:

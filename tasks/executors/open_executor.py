@@ -8,6 +8,8 @@ therefore chooses as follows:
 - With `up`, it uses the Ray instance that `up` keeps running, on which experiments share the CPUs.
   If no other experiment is simulating in the workspace, a small simulation starts in worker
   processes, and connects to that Ray instance only later (`late_ray`).
+- Runs with GPUs use the Ray instance of `up` from the start, so that no device is assigned twice. They
+  do not use it if the command has other devices than that instance.
 - If the chosen Ray instance does not work, it warns and falls back to worker processes.
 
 There is no fallback for an executor that the user has chosen explicitly. In `min_nodes`, a *node*
@@ -21,9 +23,10 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 from pathlib import Path
 
 from quorumlab.sim_core.errors import ConfigurationError, ExecutorStartError
-from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.log import BothLoggers
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 from quorumlab.sim_core.system.machine.operating_system import (
     IS_UNIX,
     expect_unix,
@@ -32,6 +35,7 @@ from quorumlab.sim_core.system.machine.operating_system import (
 )
 from quorumlab.sim_core.system.machine.processes import lower_priority, niceness
 from quorumlab.tasks.executors.executor import Executor
+from quorumlab.tasks.executors.gpus import require_gpus
 from quorumlab.tasks.executors.ray.shared_ray import SharedRay, find_shared_ray
 from quorumlab.tasks.monitoring.logs import LogTarget
 
@@ -68,20 +72,22 @@ def open_executor(
             simulation connects to that Ray instance only later.
 
     Raises:
-        UserError: the cluster's token is missing.
+        UserError: the cluster's token is missing, or this machine has too few GPUs for a run.
         ServiceUnavailable: Ray or a worker process does not start, or there is no cluster at the
             given address.
     """
     if config.submits_job:
         raise ConfigurationError("executor=slurm is for whole experiments. Here, use executor=auto")
-    shared = _shared_ray(config, workspace)
     needs = needs or Needs()
-    if shared and size is not None and _begins_without_ray(config, size, is_alone):
+    shared = _shared_ray(config, workspace, needs)
+    if shared and size is not None and _begins_without_ray(config, size, needs, is_alone):
         with _joining_late(shared, config, log, needs, warn, is_alone) as executor:
             yield executor
         return
     config = preferring_ray(config) if shared else config
     chosen = worth_starting(config, _min_nodes(config) if size is None else size)
+    if not chosen.uses_other_machines:
+        require_gpus(needs.max_gpus)
     with ExitStack() as stack:
         try:
             executor = stack.enter_context(_start(chosen, log, needs, warn, shared))
@@ -108,13 +114,15 @@ def _fallback_warning(failure: str, error: ExecutorStartError) -> str:
     return f"{failure}: {reason}. Using worker processes, which give the same results"
 
 
-def _begins_without_ray(config: ExecutorConfig, size: int, is_alone: Callable[[], bool]) -> bool:
+def _begins_without_ray(
+    config: ExecutorConfig, size: int, needs: Needs, is_alone: Callable[[], bool]
+) -> bool:
     """Return whether `executor=auto` may start in worker processes although `up` is running.
 
     This is never the case for experiments from Prefect's forms, because they set `min_nodes`.
     """
     is_small = worth_starting(config, size).kind == "processes"
-    return config.min_nodes is None and is_small and is_alone()
+    return config.min_nodes is None and is_small and not needs.max_gpus and is_alone()
 
 
 @contextmanager
@@ -156,7 +164,7 @@ def worth_starting(
         size: The number of agents in the largest simulation.
         workspace: If `up` runs Ray for this workspace, `executor=auto` prefers Ray.
     """
-    if _shared_ray(config, workspace):
+    if _shared_ray(config, workspace, Needs()):
         config = preferring_ray(config)
     if config.kind in ("inline", "processes"):
         return config
@@ -168,7 +176,7 @@ def worth_starting(
 
 
 def describe_start(
-    config: ExecutorConfig, size: int, workspace: Path, is_alone: Callable[[], bool]
+    config: ExecutorConfig, size: int, workspace: Path, needs: Needs, is_alone: Callable[[], bool]
 ) -> str:
     """Return a progress message that describes which executor `open_executor` will start.
 
@@ -176,12 +184,14 @@ def describe_start(
         config: The executor settings.
         size: The number of agents in the largest simulation.
         workspace: Workspace folder.
+        needs: The resources that the runs require.
         is_alone: Returns whether no other experiment is simulating in the workspace.
     """
-    if _shared_ray(config, workspace) and _begins_without_ray(config, size, is_alone):
+    shared = _shared_ray(config, workspace, needs)
+    if shared and _begins_without_ray(config, size, needs, is_alone):
         return "starting processes"
-    kind = worth_starting(config, size, workspace).kind
-    is_shared = kind == "ray_local" and _shared_ray(config, workspace)
+    kind = worth_starting(preferring_ray(config) if shared else config, size).kind
+    is_shared = kind == "ray_local" and shared
     return "joining the Ray of quorumlab up" if is_shared else f"starting {kind}"
 
 
@@ -192,8 +202,12 @@ def preferring_ray(config: ExecutorConfig) -> ExecutorConfig:
     return config
 
 
-def _shared_ray(config: ExecutorConfig, workspace: Path | None) -> SharedRay | None:
-    return find_shared_ray(workspace) if workspace and config.kind == "auto" else None
+def _shared_ray(config: ExecutorConfig, workspace: Path | None, needs: Needs) -> SharedRay | None:
+    shared = find_shared_ray(workspace) if workspace and config.kind == "auto" else None
+    # Ray assigns positions in its own list of devices, and a worker looks them up in the command's.
+    if shared and shared.address and needs.max_gpus and shared.gpus != usable_gpus():
+        return None
+    return shared
 
 
 def _min_nodes(config: ExecutorConfig) -> int:
@@ -207,9 +221,10 @@ def _fitting(config: ExecutorConfig, needs: Needs) -> ExecutorConfig:
 
     The number is based on the runs with the smallest requirements, and is at least one.
     """
-    if needs.cpus == 1 and needs.memory_mb is None:
+    if needs.cpus == 1 and needs.memory_mb is None and not needs.gpus:
         return config
-    n_runs = needs.runs_at_once(config.num_cpus or usable_processors(), usable_memory_mb())
+    n_gpus = len(usable_gpus()) if needs.gpus else 0
+    n_runs = needs.runs_at_once(config.num_cpus or usable_processors(), usable_memory_mb(), n_gpus)
     return config.model_copy(update={"num_cpus": max(1, n_runs)})
 
 
@@ -233,7 +248,12 @@ def _start(
     if shared:
         return shared_executor(shared, config, log, needs)
     if config.kind == "ray_local":
-        return ray_executor(_fitting(config, needs), log, Needs(variables=needs.variables), warn)
+        # This instance gets one CPU for each run that fits, so a task asks only for its GPUs.
+        of_tasks = Needs(
+            variables=needs.variables,
+            by_point=lambda settings: RunKind(gpus=needs.kind_of(settings).gpus),
+        )
+        return ray_executor(_fitting(config, needs), log, of_tasks, warn)
     return ray_executor(config, log, needs, warn)
 
 
@@ -244,4 +264,4 @@ def _start_processes(
 
     n_workers = _fitting(config, needs).num_cpus or usable_processors()
     in_flight = config.max_in_flight or n_workers + 1
-    return closing(ProcessExecutor(n_workers, in_flight, config.nice, log, needs.preparations))
+    return closing(ProcessExecutor(n_workers, in_flight, config.nice, log, needs))

@@ -22,9 +22,12 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
+from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.worker.batch import Item, Job
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.tasks.executors.executor import CLOSED, WatchedExecutor
+from quorumlab.tasks.executors.gpus import GpuPool
 from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 from quorumlab.tasks.processes.child_process import ChildProcess
@@ -61,14 +64,14 @@ class Worker(ChildProcess):
         with contextlib.suppress(OSError):  # `execute` reports why the worker has died
             self.connection.send((log, os.environ | WORKER_ENVIRONMENT))
 
-    def execute(self, jobs: Sequence[Job]) -> Iterator[Item]:
-        """Send jobs to the worker, and yield its results.
+    def execute(self, jobs: Sequence[Job], gpus: Sequence[str]) -> Iterator[Item]:
+        """Send jobs and their GPUs to the worker, and yield its results.
 
         Raises:
             WorkerDied: the worker process has died.
         """
         try:
-            self.connection.send(list(jobs))
+            self.connection.send((list(jobs), gpus))
             while (item := self.connection.recv()) is not None:
                 yield item
         except (EOFError, OSError) as error:
@@ -128,7 +131,7 @@ class ProcessExecutor(WatchedExecutor):
         max_in_flight: int,
         nice: int = 0,
         log: LogTarget | None = None,
-        preparations: Sequence[Preparation] = (),
+        needs: Needs | None = None,
     ) -> None:
         """Start the workers. If all workers are busy, a batch waits until one is free.
 
@@ -137,7 +140,7 @@ class ProcessExecutor(WatchedExecutor):
             max_in_flight: The number of batches that the executor accepts at once.
             nice: The amount by which each worker raises its nice value.
             log: Where the workers write their logs.
-            preparations: Setup functions that each worker calls before its first batch.
+            needs: The GPUs of the runs, and what each worker calls before its first batch.
 
         Raises:
             ServiceUnavailable: the operating system cannot start a process.
@@ -147,7 +150,9 @@ class ProcessExecutor(WatchedExecutor):
         spares = _spares.get(_Spares())
         spares.n_wanted = n_workers
         spares.nice = nice
-        self._start = partial(spares.take, log, preparations)
+        self._needs = needs or Needs()
+        self._gpus = GpuPool(usable_gpus() if self._needs.max_gpus else ())
+        self._start = partial(spares.take, log, self._needs.preparations)
         self._is_closed = False
         self._lock = threading.Lock()
         self._busy: set[Worker] = set()
@@ -170,11 +175,17 @@ class ProcessExecutor(WatchedExecutor):
 
         If the caller stops early, the worker is killed and replaced.
         """
+        with self._gpus.reserved(self._needs.kind_of(jobs[0][0].config).gpus) as gpus:
+            yield from self._follow_on(gpus, jobs, placed)
+
+    def _follow_on(
+        self, gpus: Sequence[str], jobs: Sequence[Job], placed: Callable[[WorkerId], None]
+    ) -> Iterator[Item]:
         worker = self._take()
         placed(WorkerId(here().node, worker.pid))
         is_ready = False
         try:
-            yield from worker.execute(jobs)
+            yield from worker.execute(jobs, gpus)
             is_ready = True
         except WorkerDied as error:
             if self._is_closed:

@@ -1,9 +1,9 @@
 """A worker of `executor=processes`, which simulates jobs and streams the results back.
 
 The driver may first send setup functions for the worker to call. It then sends the log target and
-the environment variables, followed by lists of jobs. The worker sends each result, and `None` after
-the last result of a list. The worker blocks while the socket's buffer is full, and exits as soon as
-the socket closes.
+the environment variables, followed by lists of jobs with their GPUs. The worker sends each result,
+and `None` after the last result of a list. The worker blocks while the socket's buffer is full, and
+exits as soon as the socket closes.
 
 Keep the imports few, so that workers stay small and start fast.
 """
@@ -22,6 +22,7 @@ from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.sim_core.system.machine.pipes import Connection
 from quorumlab.sim_core.system.machine.processes import lower_priority
 from quorumlab.sim_core.system.machine.worker_environment import tune_allocator
+from quorumlab.tasks.executors.gpus import using_gpus
 from quorumlab.tasks.executors.heartbeats import sending_heartbeats, watch_of
 from quorumlab.tasks.monitoring.logs import open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
@@ -46,7 +47,7 @@ def main() -> None:
 
 def _serve(driver: Connection) -> None:
     gc.freeze()  # the imported modules are never freed, so the garbage collector can skip them
-    jobs = queue.SimpleQueue[list[Any]]()
+    jobs = queue.SimpleQueue[Any]()
     threading.Thread(target=_listen, args=(driver, jobs), daemon=True).start()
     send_lock = threading.Lock()
 
@@ -55,10 +56,10 @@ def _serve(driver: Connection) -> None:
             driver.send(item)
 
     while True:
-        batch = jobs.get()
+        batch, gpus = jobs.get()
         Placement.of(batch[0][0].model).load_in_worker()
         watch = watch_of(batch)
-        with sending_heartbeats(watch, send):
+        with using_gpus(gpus, batch), sending_heartbeats(watch, send):
             for result in simulate_with_profilers(batch, watch=watch):
                 send(result)
                 del result  # the result may be large
@@ -66,7 +67,7 @@ def _serve(driver: Connection) -> None:
         del batch  # the batch's checkpoints may be large
 
 
-def _listen(driver: Connection, jobs: queue.SimpleQueue[list[Any]]) -> None:
+def _listen(driver: Connection, jobs: queue.SimpleQueue[Any]) -> None:
     try:
         while True:
             jobs.put(driver.recv())

@@ -133,6 +133,7 @@ def simulate(
                 may_give_up = not explores and stored.is_untouched
                 description = f"simulating {len(missing)} more runs" if executed else "simulating"
                 steps_before, steps_after = round_plan.steps_outside
+                Placement.of(first.model).release_gpus()  # which trials of the model have used
                 with session.stage("simulate", round_plan.stage or description):
                     dispatcher.execute(
                         points,
@@ -160,7 +161,7 @@ def _start_executor(
 ) -> Executor:
     is_alone = partial(session.ledger.is_only_simulating, session.name)
     description = describe_start(
-        session.config.executor, plan.size, session.workspace.folder, is_alone
+        session.config.executor, plan.size, session.workspace.folder, needs, is_alone
     )
     stack.callback(remove_abandoned)  # killed workers leave their project copies behind
     with session.stage("executor", description):

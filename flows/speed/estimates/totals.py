@@ -24,6 +24,7 @@ from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.planning.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.prefixes import may_share_steps, prefix_groups, shared_steps
 from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.tasks.executors.capacity import n_workers
 from quorumlab.tasks.executors.open_executor import worth_starting
@@ -170,9 +171,9 @@ def _runs_at_once(config: ExperimentConfig, plan: Plan) -> list[int]:
     executor = config.executor
     needs = Placement.of(load_model(config.model)).needs(config, plan.configs)
     points = list(map(needs.of_point, plan.configs))
-    if executor.uses_other_machines:  # the memory of this machine is no limit there
-        points = [replace(point_needs, memory_mb=None) for point_needs in points]
-    machine = n_workers(executor), usable_memory_mb()
+    if executor.uses_other_machines:  # the memory and GPUs of this machine are no limit there
+        points = [replace(point_needs, memory_mb=None, gpus=0) for point_needs in points]
+    machine = n_workers(executor), usable_memory_mb(), len(usable_gpus())
     return [max(1, point_needs.runs_at_once(*machine)) for point_needs in points]
 
 

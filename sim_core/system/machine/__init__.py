@@ -5,7 +5,7 @@ What differs between Linux, macOS and Windows is here: `locks`, `processes`, `pi
 A model's process cannot import quorumlab, so it has its own share in `model_process/system`.
 
 `operating_system` says how many processors and how much memory a process may use, also in a
-container or a SLURM job. `worker_environment` limits a worker to one thread. `forked` is the handle
-of a child that a fork server has started. `fault_points` names the places where tests let the
-program die or run out of disk.
+container or a SLURM job, and `gpus` says which GPUs. `worker_environment` limits a worker to one
+thread. `forked` is the handle of a child that a fork server has started. `fault_points` names the
+places where tests let the program die or run out of disk.
 """

@@ -54,6 +54,7 @@ from quorumlab.sim_core.user_models.process.control.shared_libraries import (
     LibraryServer,
 )
 from quorumlab.sim_core.user_models.process.control.slow_import import SlowImport
+from quorumlab.sim_core.user_models.process.gpus import OUT_OF_MEMORY, gpu_variables, memory_advice
 from quorumlab.sim_core.user_models.process.isolation import Isolation
 from quorumlab.sim_core.user_models.process.late_libraries import (
     Installed,
@@ -88,6 +89,7 @@ class LoadedModel:
         self.python = settings.python
         self.program = settings.program
         self.key = key_of(settings)
+        self.gpus = settings.resources.gpus
         self._job = settings.hydra.job
         self._is_of_earlier_release = bool(settings.frozen) and not has_current_stamp(
             vars(settings)
@@ -281,7 +283,7 @@ class LoadedModel:
         record = record_of(
             events,
             self._inherited,
-            fixed=self.fixed_variables,
+            fixed=self.fixed_variables | gpu_variables(self.gpus),
             copied=self._job.env_copy,
             package=parts[0].partition(".")[0] if parts else "",
         )
@@ -331,12 +333,14 @@ class LoadedModel:
         return self._calls[id(settings)][1]
 
     def explained(self, error: ModelFailed) -> str:
-        """Return an error with the user's own paths, and with advice if it is about a hidden output."""
+        """Return an error with the user's own paths, and with advice on a hidden output or a full GPU."""
         text = self.checkout.as_original(str(error))
         if hidden := [name for name in self.checkout.version.outputs if name in text]:
             text += (
                 f"\n  Runs do not see what earlier runs wrote. To read it, set inputs=[{hidden[0]}]"
             )
+        if OUT_OF_MEMORY.search(text):
+            text += f"\n  {memory_advice(self.gpus)}"
         return text
 
     def close(self) -> None:
@@ -398,6 +402,7 @@ class LoadedModel:
         copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
         variables = (
             variables
+            | gpu_variables(self.gpus)
             | self.fixed_variables
             | {
                 COPY: json.dumps(
@@ -499,6 +504,7 @@ def key_of(settings: ExternalSettings) -> Hashable:
         settings.python,
         settings.program,
         is_reimported,
+        settings.resources.gpus,
         *sorted(job.env_set.items()),
         *job.copied().items(),
     )

@@ -49,6 +49,13 @@ def loaded_model_of(settings: ExternalSettings) -> LoadedModel:
     return loaded
 
 
+def end_gpu_processes() -> None:
+    """End the processes that may hold the memory of a GPU. The next run starts a new one."""
+    for loaded in list(_loaded_models.values()):
+        if loaded.gpus:
+            loaded.end_process()
+
+
 def offers_for(points: Iterable[ExternalSettings]) -> tuple[Offer, ...]:
     """Return the library servers of this process that the workers of some points can fork from."""
     wanted = {(key_of(point), point.frozen) for point in points}

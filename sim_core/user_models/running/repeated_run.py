@@ -24,7 +24,7 @@ from quorumlab.sim_core.versions.version import Version
 
 BEYOND_FILES = "data from a server, a program or a library"
 """Messages name this as the input that has changed."""
-OF_TODAY = ("frozen", "workspace", "program", "python")
+OF_TODAY = ("frozen", "workspace", "program", "python", "resources")
 
 
 def repeated(stored: RunSpec, today: ExternalSettings) -> RunContent:

@@ -25,12 +25,14 @@ from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Texts
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metric_settings import DeclaredMetrics
+from quorumlab.sim_core.system.machine.gpus import VISIBLE_DEVICES
 from quorumlab.sim_core.system.machine.paths import as_local
 from quorumlab.sim_core.text.infinity import has_nan
 from quorumlab.sim_core.user_models.settings.binding import STOP_WHEN, Binding
 from quorumlab.sim_core.user_models.settings.intervention import checked_section
 from quorumlab.sim_core.user_models.settings.variables import HydraSection
 
+MIN_GPU_SHARE = 0.01
 _ANY_NUMBERS = TypeAdapter(dict[str, JsonValue])
 Seeding = Literal["shared", "single", "separate"]
 """With `shared`, all generators got the same seed, as they did before 0.3.0. With `separate`, each
@@ -129,6 +131,12 @@ class CollectSection(Frozen):
     refuses an experiment if its trial shows that they would take over 1 GB."""
 
 
+def _as_gpus(gpus: float) -> float:
+    if not (gpus.is_integer() or MIN_GPU_SHARE <= gpus < 1):
+        raise ValueError(f"expected a whole number, or a share from {MIN_GPU_SHARE} up to 1")
+    return gpus
+
+
 class ResourcesSection(Frozen):
     """What is reserved for each run, and so how many are executed at once."""
 
@@ -138,6 +146,9 @@ class ResourcesSection(Frozen):
     memory_mb: int | None = Field(None, ge=1)
     """The memory that quorumlab reserves for one run. To stop a run that takes too much, set
     `limits.memory_mb`."""
+    gpus: Added[Annotated[float, Field(ge=0, le=64), AfterValidator(_as_gpus)] | None] = None
+    """The number of GPUs that quorumlab reserves for one run, or a share of one, such as 0.25. A run
+    sees only its own in `CUDA_VISIBLE_DEVICES`, and none with 0. By default, every run sees all."""
 
 
 class ExternalSettings(ModelSettings):
@@ -243,6 +254,16 @@ class ExternalSettings(ModelSettings):
     """Whether the model gets the run's seed as it is, from `experiment.seeds`. Filled in automatically."""
     binding: Added[Binding | None] = Field(None, json_schema_extra={"readOnly": True})
     """How the model is called, seeded and read. Filled in automatically."""
+
+    @model_validator(mode="after")
+    def _check_choice_of_gpus(self) -> ExternalSettings:
+        job = self.hydra.job
+        if self.resources.gpus is not None and VISIBLE_DEVICES in (*job.env_set, *job.env_copy):
+            raise ValueError(
+                f"resources.gpus sets {VISIBLE_DEVICES} for each run, so remove it from hydra.job. "
+                "To choose among the devices, export it in your shell"
+            )
+        return self
 
 
 class ExternalExperiment(ExternalSettings, ExperimentConfig):

@@ -1,6 +1,6 @@
 """Decide which kind of run gets the available resources, if points have different requirements.
 
-The *kind* of a run is the number of CPUs and the amount of memory that it needs. Among the runs
+The *kind* of a run is the CPUs, the memory and the GPUs that it needs. Among the runs
 that fit, the largest start first, and smaller runs use the remaining resources. When a large run
 ends, the next large run therefore takes over its resources. Resources are never reserved for a
 large run, because a hung run could leave them idle indefinitely.
@@ -13,14 +13,15 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.settings import ExecutorConfig
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb, usable_processors
 
-Size = tuple[float, float]
-"""A number of CPUs, and memory in MiB."""
+Size = tuple[float, float, float]
+"""A number of CPUs, memory in MiB, and a number of GPUs."""
 
 
 class Room:
-    """The CPUs and memory of this machine, or of the nodes of a cluster."""
+    """The CPUs, memory and GPUs of this machine, or of the nodes of a cluster."""
 
     def __init__(
         self,
@@ -35,9 +36,10 @@ class Room:
             config: The executor settings.
             node_sizes: Returns the size of each node, or None if only this machine is used.
         """
-        self._smallest_size = _size(RunKind(needs.cpus, needs.memory_mb))
+        self._smallest_size = _size(RunKind(needs.cpus, needs.memory_mb, gpus=needs.gpus))
         self._node_sizes = node_sizes if config.uses_other_machines else lambda: None
-        self._machine = config.num_cpus or usable_processors(), usable_memory_mb()
+        n_gpus = len(usable_gpus()) if needs.max_gpus else 0
+        self._machine = config.num_cpus or usable_processors(), usable_memory_mb(), n_gpus
         self._max_cpus = config.num_cpus or math.inf
 
     def next_kind(self, waiting: Sequence[RunKind], running: Collection[RunKind]) -> RunKind | None:
@@ -68,33 +70,38 @@ class Room:
 
 
 def _size(kind: RunKind) -> Size:
-    return kind.cpus, kind.memory_mb or 0
+    return kind.cpus, kind.memory_mb or 0, kind.gpus
 
 
 def _fits(kind: RunKind, nodes: Iterable[Size]) -> bool:
-    cpus, memory_mb = _size(kind)
-    return any(cpus <= node[0] and memory_mb <= node[1] for node in nodes)
+    cpus, memory_mb, gpus = _size(kind)
+    return any(cpus <= node[0] and memory_mb <= node[1] and gpus <= node[2] for node in nodes)
 
 
 def _share_of_node(kind: RunKind, nodes: Iterable[Size]) -> float:
     """Return the smallest fraction of any node that a run would occupy.
 
-    For each node, this is the run's fraction of the CPUs or of the memory, whichever is larger.
+    For each node, this is the run's largest fraction of any resource.
     """
-    cpus, memory_mb = _size(kind)
-    return min((max(cpus / node[0], memory_mb / max(1, node[1])) for node in nodes), default=cpus)
+    size = _size(kind)
+    shares = (
+        max(needed / max(1, offered) for needed, offered in zip(size, node, strict=True))
+        for node in nodes
+    )
+    return min(shares, default=kind.cpus)
 
 
 def _free_resources(nodes: Sequence[Size], running: Iterable[RunKind]) -> list[Size]:
     """Return the resources that remain on each node after placing the runs, largest run first.
 
-    On a cluster this is only an estimate, because Ray decides the actual placement.
+    On a cluster this is only an estimate, because Ray decides the actual placement. So it is for shares
+    of GPUs, whose batch may still have to wait for room on one device.
     """
     free = sorted(nodes)
     for kind in sorted(running, key=_size, reverse=True):
-        cpus, memory_mb = _size(kind)
+        cpus, memory_mb, gpus = _size(kind)
         for index, node in enumerate(free):
             if _fits(kind, [node]):
-                free[index] = node[0] - cpus, node[1] - memory_mb
+                free[index] = node[0] - cpus, node[1] - memory_mb, node[2] - gpus
                 break
     return free

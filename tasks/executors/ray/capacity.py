@@ -80,22 +80,31 @@ class Capacity:
         return GROWTH_SECONDS if has_autoscaler or self._had_room or not sizes_of(nodes) else 0.0
 
     def _describe_shortage(self, nodes: Nodes) -> str:
+        needs = self._needs
         sizes = sizes_of(nodes)
-        available = (
-            f"its largest node has {_format_resources(*max(sizes))}"
-            if sizes
-            else "no node has CPUs"
-        )
-        required = _format_resources(self._needs.cpus, self._needs.memory_mb)
+        with_gpus = [size for size in sizes if size[2] >= needs.gpus]
+        if not sizes:
+            available = "no node has CPUs"
+        elif not with_gpus:
+            available = "no node has enough GPUs for resources.gpus"
+        else:
+            available = f"its largest node has {_format_resources(*max(with_gpus))}"
+        required = _format_resources(needs.cpus, needs.memory_mb, needs.gpus)
         return f"a run needs {required} on one node of the Ray cluster, but {available}"
 
 
-def sizes_of(nodes: Nodes) -> list[tuple[float, float]]:
-    """Return the CPUs and MiB of each live node that has CPUs."""
+def sizes_of(nodes: Nodes) -> list[tuple[float, float, float]]:
+    """Return the CPUs, MiB and GPUs of each live node that has CPUs."""
     offers = [node["Resources"] for node in nodes if node["Alive"]]
-    return [(offer["CPU"], offer.get("memory", 0) / MIB) for offer in offers if offer.get("CPU")]
+    return [
+        (offer["CPU"], offer.get("memory", 0) / MIB, offer.get("GPU", 0))
+        for offer in offers
+        if offer.get("CPU")
+    ]
 
 
-def _format_resources(cpus: float, memory_mb: float | None) -> str:
+def _format_resources(cpus: float, memory_mb: float | None, gpus: float) -> str:
     text = "1 CPU" if cpus == 1 else f"{cpus:g} CPUs"
+    if gpus:
+        text += f" with {gpus:g} {'GPUs' if gpus > 1 else 'GPU'}"
     return f"{text} and {memory_mb:,.0f} MiB" if memory_mb else text

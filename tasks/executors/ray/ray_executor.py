@@ -12,7 +12,7 @@ The driver calls the last two through a child process (`link.py`).
 
 A batch goes through these steps:
 
-1. The driver submits a task that requests the CPUs and memory of one run. While the task is
+1. The driver submits a task that requests the CPUs, memory and GPUs of one run. While it is
    pending, `capacity.py` checks that some node is large enough, because Ray itself would wait
    indefinitely.
 2. On a cluster, the worker first checks that its node has the same code and data as the driver
@@ -119,7 +119,7 @@ def ray_executor(
 
 def _resources(needs: Needs) -> dict[str, Any]:
     """Return the resources that a batch requests from Ray."""
-    return {"num_cpus": needs.cpus, "memory": (needs.memory_mb or 0) * MIB}
+    return {"num_cpus": needs.cpus, "memory": (needs.memory_mb or 0) * MIB, "num_gpus": needs.gpus}
 
 
 class RayExecutor(WatchedExecutor):
@@ -154,7 +154,7 @@ class RayExecutor(WatchedExecutor):
         self._is_closed = False
         needs = needs or Needs()
         self._needs = replace(needs, cpus=needs.cpus * config.partitions)
-        self._capacities: dict[tuple[int, int | None], Capacity] = {}
+        self._capacities: dict[tuple[int, int | None, float], Capacity] = {}
         self._warn = warn
         self._installs = False
         """Whether tasks install the model's requirements.
@@ -195,13 +195,13 @@ class RayExecutor(WatchedExecutor):
             n_batches = min(n_batches, max(0, allowed - self.max_in_flight))
         self._ray.demand(min(n_batches, MAX_DEMAND), self._last_resources)
 
-    def node_sizes(self) -> list[tuple[float, float]]:
-        """Return the CPUs and MiB of each live node."""
+    def node_sizes(self) -> list[tuple[float, float, float]]:
+        """Return the CPUs, MiB and GPUs of each live node."""
         return sizes_of(self._nodes())
 
     def _capacity(self, needs: Needs) -> Capacity:
         new = Capacity(needs, self._config.wait_seconds, self._warn)
-        return self._capacities.setdefault((needs.cpus, needs.memory_mb), new)
+        return self._capacities.setdefault((needs.cpus, needs.memory_mb, needs.gpus), new)
 
     def _workers(self) -> str:
         """Describe the number of workers that have received a batch."""
@@ -292,7 +292,8 @@ class RayExecutor(WatchedExecutor):
         Until the task starts, keep checking that some node is large enough for it.
         """
         has_room = self._is_local
-        capacity = self._capacity(Needs(options["num_cpus"], options["memory"] // MIB or None))
+        memory_mb = options["memory"] // MIB or None
+        capacity = self._capacity(Needs(options["num_cpus"], memory_mb, options["num_gpus"]))
         try:
             with closing(self._ray.stream(pickle.dumps(work), options)) as stream:
                 for answer in stream:

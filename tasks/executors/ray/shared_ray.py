@@ -39,10 +39,17 @@ class SharedRay:
     """HOST:PORT of the head, or an empty string if the instance is not running."""
     trouble: str = ""
     """The reason why the instance has no address."""
+    gpus: tuple[str, ...] = ()
+    """The devices that the instance assigns to runs."""
 
     def write(self) -> None:
         """Write the record through which later commands find this instance."""
-        record = {"address": self.address, "trouble": self.trouble, "boot": boot_id()}
+        record = {
+            "address": self.address,
+            "trouble": self.trouble,
+            "boot": boot_id(),
+            "gpus": self.gpus,
+        }
         write_whole(
             self.workspace / RAY_RECORD, json.dumps(record | {"for": _location_id(self.workspace)})
         )
@@ -73,7 +80,8 @@ def find_shared_ray(workspace: Path) -> SharedRay | None:
         is_old = boot != boot_id() if boot else file.stat().st_mtime < psutil.boot_time()
         if record["for"] != _location_id(file.parent) or is_old:
             return None
-        return SharedRay(file.parent, record["address"], record["trouble"])
+        gpus = tuple(record.get("gpus", ()))
+        return SharedRay(file.parent, record["address"], record["trouble"], gpus)
     except FileNotFoundError, NotADirectoryError, PermissionError:
         return None
     except (OSError, ValueError, LookupError, TypeError) as error:

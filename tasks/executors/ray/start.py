@@ -14,6 +14,7 @@ from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.settings.experiment import NO_RAY_CLIENT
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 from quorumlab.sim_core.system.machine.operating_system import MIB, usable_processors
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.tasks.executors.ray.calls import first_line
@@ -85,6 +86,7 @@ def start_local(config: ExecutorConfig) -> None:
     try:
         start_head(
             num_cpus=n_cpus(config),
+            num_gpus=len(usable_gpus()),
             object_store_memory=config.object_store_mb * MIB,
             include_dashboard=config.dashboard,
         )

@@ -30,6 +30,7 @@ from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.runs.worker.batch import Item, Job, RunError
 from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.tasks.executors.gpus import using_gpus
 from quorumlab.tasks.executors.heartbeats import simulate_with_heartbeats, watch_of
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
@@ -85,28 +86,30 @@ def simulate_on_node(
         is_installed: Whether Ray has installed the model's requirements.
         variables: Environment variables to set in the worker.
     """
+    import ray
+
     # Move the current folder to the end, so that its files cannot shadow a library.
     sys.path.sort(key=str(Path.cwd()).__eq__)
     os.environ.update(variables or {})  # a Ray worker serves only one command
-    worker = here()
-    if planned_by is not None:
-        import ray
-
-        node = ray.get_runtime_context().get_node_id()[:8]
-        worker = WorkerId(f"{worker.node}/{node}", worker.pid)
-        try:
-            expect_the_same(jobs, planned_by, worker)
-            jobs = _for_this_node(jobs, is_installed=is_installed)
-        except (RayNodeDiffers, UserError, ModelFailed) as error:
-            reason = error.reason if isinstance(error, RayNodeDiffers) else str(error)
-            yield UnfitNode(worker.node, reason, isinstance(error, ModelFailed))
-            return
-    yield worker
-    with open_log(log, is_worker=True):
-        items = simulate_with_heartbeats(jobs, watch_of(jobs), RayObject)
-        yield from gathered(
-            map(_with_remote_stack, items) if planned_by else items, GATHERING_SECONDS
-        )
+    # Ray's own variable may have been replaced by that of the command (`command_environment.py`).
+    with using_gpus(sorted(map(str, ray.get_gpu_ids())), jobs):
+        worker = here()
+        if planned_by is not None:
+            node = ray.get_runtime_context().get_node_id()[:8]
+            worker = WorkerId(f"{worker.node}/{node}", worker.pid)
+            try:
+                expect_the_same(jobs, planned_by, worker)
+                jobs = _for_this_node(jobs, is_installed=is_installed)
+            except (RayNodeDiffers, UserError, ModelFailed) as error:
+                reason = error.reason if isinstance(error, RayNodeDiffers) else str(error)
+                yield UnfitNode(worker.node, reason, isinstance(error, ModelFailed))
+                return
+        yield worker
+        with open_log(log, is_worker=True):
+            items = simulate_with_heartbeats(jobs, watch_of(jobs), RayObject)
+            yield from gathered(
+                map(_with_remote_stack, items) if planned_by else items, GATHERING_SECONDS
+            )
 
 
 def _with_remote_stack(item: Item) -> Item:

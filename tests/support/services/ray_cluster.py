@@ -107,7 +107,7 @@ class RayCluster:
         } | {name: value for name, value in self._settings.items() if "OSX" in name}
 
     def add_node(
-        self, hidden: Path | None = None, instead: Path | None = None, cpus: int = 1
+        self, hidden: Path | None = None, instead: Path | None = None, cpus: int = 1, gpus: int = 0
     ) -> subprocess.Popen[str]:
         """Start and return a node. In place of `hidden`, it sees `instead` or nothing."""
         prefix: tuple[str, ...] = ()
@@ -118,7 +118,11 @@ class RayCluster:
             script = 'mount --bind "$0" "$1" && shift && exec "$@"'
             prefix = (*PRIVATE_MOUNTS, "sh", "-c", script, source, str(hidden))
         return self._start(
-            f"--address={self.address}", f"--num-cpus={cpus}", *ANY_PORTS, prefix=prefix
+            f"--address={self.address}",
+            f"--num-cpus={cpus}",
+            f"--num-gpus={gpus}",
+            *ANY_PORTS,
+            prefix=prefix,
         )
 
     def kill(self, node: subprocess.Popen[str]) -> None:

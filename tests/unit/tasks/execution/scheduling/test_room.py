@@ -37,7 +37,14 @@ def test_machine_with_4_cpus_and_1000_mib(monkeypatch, waiting, running, started
 
 
 def test_run_needs_one_node_and_others_go_on_while_it_waits_for_one():
-    nodes = [(4, 1_000), (2, 1_000)]
+    nodes = [(4, 1_000, 0), (2, 1_000, 0)]
     assert filled([SMALL, LARGE], nodes=nodes, num_cpus=None) == [LARGE, *[SMALL] * 3]
     assert filled([SMALL, HUGE], nodes=nodes) == [HUGE, *[SMALL] * 4]
     assert filled([SMALL, LARGE], nodes=[]) == [LARGE]
+
+
+def test_runs_with_gpus_go_first_and_others_use_the_remaining_cpus():
+    whole = RunKind(gpus=1)
+    half = RunKind(gpus=0.5)
+    assert filled([SMALL, whole], nodes=[(4, 1_000, 2)]) == [whole, whole, SMALL, SMALL]
+    assert filled([half, whole], [half], nodes=[(4, 1_000, 2)]) == [whole, half]
