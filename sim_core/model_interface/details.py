@@ -41,6 +41,7 @@ class Details(TypedDict, total=False):
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     arrays: dict[str, Any]  # see `runs.records.stored.ArrayDescription`
+    data_bytes: dict[str, int]  # the size of each array or table that `collect.keep` can leave out
     list_groups: list[dict[str, Any]]  # see `runs.records.stored.ListGroup`
     empty: list[str]  # the empty containers; "" is the whole result
     tables_of_conditions: dict[str, Any]  # only of releases up to 0.9.0; see `earlier.results`

@@ -167,17 +167,9 @@ class Project(Capability):
         """Try a few steps. Return None if they fail, or show no table."""
         return None
 
-    def may_have_data(self, settings: Any, n_runs: int) -> bool:
-        """Return whether it is worth asking `data_sizes` before so many runs."""
-        return False
-
     def has_chosen_data(self, settings: Any) -> bool:
         """Return whether the user has said which arrays and large dictionaries the runs store."""
         return False
-
-    def data_sizes(self, settings: Any, poll: Callable[[], None]) -> dict[str, int] | None:
-        """Try a short run. Return the bytes of its arrays and large dictionaries, or None if it fails."""
-        return None
 
     # Seeds. One number decides the randomness of a project's run, so `experiment.seeds` can give it.
     # Other models derive their random streams from the root seed and the replicate's number.

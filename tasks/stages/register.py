@@ -26,7 +26,6 @@ from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings.metrics.meanings import as_json
 from quorumlab.tasks.guards.disk_space import note_on_tables, without_result
-from quorumlab.tasks.guards.large_data import expect_wanted_data
 from quorumlab.tasks.history.name_use import Way, use_of_name
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
@@ -55,10 +54,6 @@ def register(session: Session, plan: Plan) -> Plan:
     if any(map(project.may_have_tables, plan.configs)):
         table_note = note_on_tables(config, without_result(ledger, plan))
     use = use_of_name(ledger, plan, config, may_start_over=False)
-    # Runs that are only resumed have been accepted, and their settings cannot change any more.
-    is_resumed = use.existing is not None and use.existing.key == plan.key
-    if not is_resumed and any(project.may_have_data(c, len(plan.runs)) for c in plan.configs[-1:]):
-        expect_wanted_data(config, without_result(ledger, plan))
     if use.goes_back:
         go_back(ledger, plan.name)
         session.note(f"{plan.name} goes back to what it was before its unfinished extension")

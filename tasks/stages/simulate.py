@@ -61,6 +61,7 @@ from quorumlab.tasks.execution.scheduling.stored_progress import announce_round
 from quorumlab.tasks.execution.simulating.batch_context import BatchContext
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.executors.open_executor import describe_start, open_executor
+from quorumlab.tasks.guards.large_data import DataWatch
 from quorumlab.tasks.guards.shared_seeds import SeedWatch, refusing_shared_seeds
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
@@ -261,6 +262,7 @@ class _Dispatcher:
                 Workload(points),
                 self._isolation,
                 self._failures,
+                DataWatch(session.config, {runs[0].point: len(runs) for runs in points}),
             )
             if has_phases:
                 context.phases = self._phases(waiting, context, checks_seed=checks_seed)
@@ -355,6 +357,8 @@ class _Dispatcher:
                 while context.deliverable and ended.empty():
                     run = self._files.of(*context.deliverable.popleft()).name
                     self._delivery.deliver(run, is_last=False)
+                if has_work():
+                    context.data.check()
                 n_steps = context.steps + context.shared.finished_steps
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 self._show_activity(context)

@@ -292,7 +292,6 @@ class PythonModel:
                     "found": dict.fromkeys(last["metrics"]),
                     "records": last.get("records", {}),
                     "shapes": last.get("shapes", {}),
-                    "data_bytes": last.get("data_bytes", {}),
                 }
                 return
             if task == "reporters":

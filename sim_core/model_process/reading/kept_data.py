@@ -8,7 +8,7 @@
 
 An array does not travel in the response, which both processes would hold in memory several times. It is
 written to a file, and the worker takes it from there (`user_models/running/outputs.py`).
-A trial only measures these data, so that an experiment can be refused if it would store too much.
+A trial writes no such file.
 
 Other objects, such as a graph, could only be stored as pickles. `Report.done` names them.
 """

@@ -390,6 +390,8 @@ class ExternalRun(SeparateProcess):
             collected.files[PRINTED] = printed
         collected.add_tables(done["tables"])
         aside = self._loaded.checkout.own_folder
+        if data_bytes := done.get("data_bytes"):
+            details["data_bytes"] = data_bytes
         if arrays := done.get("arrays"):
             details["arrays"] = collected.add_arrays(arrays, aside)
         if records := done.pop("records", None):

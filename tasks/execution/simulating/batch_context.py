@@ -20,6 +20,7 @@ from quorumlab.tasks.execution.progress.workload import Workload
 from quorumlab.tasks.execution.scheduling.schedule import Pace
 from quorumlab.tasks.execution.simulating.shared_runs import SharedRuns
 from quorumlab.tasks.executors.executor import Executor
+from quorumlab.tasks.guards.large_data import DataWatch
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.session import Session
 
@@ -43,6 +44,7 @@ class BatchContext:
         workload: Workload | None = None,
         isolation: IsolationCost | None = None,
         failures: Failures | None = None,
+        data: DataWatch | None = None,
     ) -> None:
         self.session = session
         self.writer = writer
@@ -51,6 +53,7 @@ class BatchContext:
         self.pace = pace or Pace()
         self.isolation = isolation or IsolationCost(session.note)
         self.failures = failures or Failures(session)
+        self.data = data or DataWatch(session.config, {})
         self.steps = 0
         """The number of committed steps."""
         self.has_own_seeds = False

@@ -130,6 +130,7 @@ class BatchSegments:
             self._context.has_own_seeds = True
         if segment.is_last:
             self._context.workload.end(spec, self._index, is_finished=True)
+            self._context.data.note(spec.point, segment)
             segment = self._with_refusal_warnings(segment, spec)
         self._commit(segment, spec)
 

@@ -13,11 +13,11 @@ from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.project import Project, TableSizes
 from quorumlab.sim_core.model_process.protocol import LAST_ONLY, MAX_TABLE_BYTES
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
-from quorumlab.sim_core.user_models.binding.trials.data_sizes import data_sizes, may_have_data
 from quorumlab.sim_core.user_models.binding.trials.first_steps import first_steps
 from quorumlab.sim_core.user_models.process.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.process.request import binding_of
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
+from quorumlab.sim_core.user_models.settings.stamp import has_current_stamp
 
 
 class ExternalRecording(Project):
@@ -25,19 +25,9 @@ class ExternalRecording(Project):
 
     may_return_tables = True
 
-    def may_have_data(self, settings: ExternalSettings, n_runs: int) -> bool:
-        """See `data_sizes.py`."""
-        return may_have_data(settings, n_runs)
-
     def has_chosen_data(self, settings: ExternalSettings) -> bool:
-        """Return whether `collect.keep` is set."""
-        return settings.collect.keep is not None
-
-    def data_sizes(
-        self, settings: ExternalSettings, poll: Callable[[], None]
-    ) -> dict[str, int] | None:
-        """See `data_sizes.py`."""
-        return data_sizes(settings, poll)
+        """Return whether `collect.keep` is set, or cannot be because an earlier release has begun the runs."""
+        return settings.collect.keep is not None or not has_current_stamp(vars(settings))
 
     def may_have_tables(self, settings: ExternalSettings) -> bool:
         """Return whether the model has collectors, or the user asks for agents."""

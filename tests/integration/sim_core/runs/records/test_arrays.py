@@ -44,7 +44,7 @@ def field(n=3, seed=0):
     return np.full((n, n), n)
 
 def vast(seed=0):
-    return {"x": seed, "history": np.broadcast_to(0.0, (10_000, 10_000)), "last": np.eye(2)}
+    return {"x": seed, "history": np.broadcast_to(0.0, (1_000, 1_000)), "last": np.eye(2)}
 
 def leaks(seed=0):
     return {"x": seed, "notes": [["password = 'kT9wq2ZxPb71LmQe'"]], "last": np.eye(2)}
@@ -210,13 +210,13 @@ def test_archive_has_the_arrays_without_secrets(tmp_path):
     assert done.code == 0, done
 
 
-def test_gigabytes_need_a_choice():
+def test_gigabytes_need_a_choice_after_the_first_run():
     vast = ("--model", "m.py:vast", "experiment.name=vast")
-    refused = attempt(*vast)
-    assert "2 runs would store about 1.6 GB for history, last" in refused.err
+    refused = attempt(*vast, "experiment.replicates=200", "check_seed=false")
+    assert "200 runs would store about 1.6 GB for history, last" in refused.err
     assert "'collect.keep=[history,last]'" in refused.err
+    assert quorumlab.load("vast").runs["state"].tolist().count("finished") < 10
     assert "has no lats" in attempt(*vast, "collect.keep=[lats]").err
-    assert "vast" not in quorumlab.experiments().index
     assert attempt(*vast, "collect.keep=[last]").code == 0
     results = quorumlab.load("vast")
     assert list(results.files(results.runs["run_id"][0])) == ["arrays/last.npy"]
@@ -239,3 +239,11 @@ def test_reporters_and_stop_when_follow_the_period(every, length, n_calls):
     done = ran(*PILE, f"collect.every={every}", "stop_when=is_full")
     assert (done.values("height.t"), done.values("height.n_calls")) == ([length], [n_calls])
     assert done.warnings == []
+
+
+def test_files_that_would_fill_the_disk_stop_the_experiment(monkeypatch):
+    monkeypatch.setattr("quorumlab.tasks.guards.large_data.free_bytes", lambda _: 10**6)
+    model = "head -c 100000 /dev/zero > field.bin; echo result: {seed}"
+    refused = attempt("--model", model, "experiment.replicates=50", "check_seed=false")
+    assert refused.code == 2
+    assert "50 runs would store about 5.0 MB for the files that they write" in refused.err
