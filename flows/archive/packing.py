@@ -41,8 +41,8 @@ from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_file, for_terminal
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.versions.file_log import note_own_files
 from quorumlab.sim_core.versions.mentions import absolute
-from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.files.generated import RECORD
 from quorumlab.tasks.report.files.result_folder import ResultFolder

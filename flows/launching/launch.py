@@ -50,7 +50,6 @@ from quorumlab.flows.launching.head_start import (
 from quorumlab.flows.launching.runs_check import (
     Say,
     expect_same_variables,
-    is_frozen,
     renewals,
     with_renewals,
 )
@@ -133,10 +132,6 @@ def prepare(
     _expect_system(config)
     _expect_extras(config)
     config, points = for_this_release(config, points)
-    if is_frozen(config):
-        from quorumlab.sim_core.user_models.reuse.continuing import continued
-
-        config = continued(config, points)
     named = _checked_plan(config, points, naming, may_ask=may_ask)
     if say is None or not (changes := renewals(named, say)):
         return named

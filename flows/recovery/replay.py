@@ -10,8 +10,7 @@ attempts or *horizons* (numbers of steps). A `Use` pairs the run with one of tho
   and tables without a tolerance. An earlier release may have hashed the same steps differently, so
   a run from such a release also passes if all its results are the same.
 
-A replay that reproduces the stored head also restores damaged tables, and delivers any outputs that
-are missing from the user's folder.
+A replay that reproduces the stored head also restores damaged tables.
 """
 
 from __future__ import annotations
@@ -27,7 +26,6 @@ from rich.console import Console
 
 from quorumlab.flows.stored.plan import spec_of
 from quorumlab.flows.terminal.activity import say_what_is_shared
-from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.checks.validation import validate_runs
@@ -60,7 +58,6 @@ from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.execution.deliver_outputs import delivering
 from quorumlab.tasks.execution.progress.failures import can_debug
 from quorumlab.tasks.stages.plan import renewed
 
@@ -71,8 +68,7 @@ Use = tuple[Experiment, RunRow]
 def replay_run(folder: Path, start: str, console: Console) -> bool:
     """Execute a stored run again, and return whether it gives the same numbers.
 
-    A damaged run is restored if the replay reproduces its stored hashes. Missing output files are
-    delivered again.
+    A damaged run is restored if the replay reproduces its stored hashes.
 
     Args:
         folder: The workspace folder.
@@ -320,17 +316,14 @@ def _has_same_tables(
 
 
 def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console) -> None:
-    """Restore damaged tables, and deliver any outputs that are missing from the user's folder."""
+    """Restore damaged tables and arrays."""
     run_folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
     tables = damaged_tables(run_folder, row.details).keys() - differing_tables(
         row.details, last.details
     )
-    if not (last.outputs or tables) or not os.access(ledger.workspace, os.W_OK):
+    if not tables or not os.access(ledger.workspace, os.W_OK):
         return
-    with (
-        TemporaryFolder() as folder,
-        delivering(ledger.workspace, Terminal(console).warn) as delivery,
-    ):
+    with TemporaryFolder() as folder:
         files = RunFiles(folder)
         sender = (row.attempt, 0)
         for part in parts_of(last):
@@ -340,5 +333,3 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
             kind, file, _ = fingerprints(row.details)[name]
             write_whole(run_folder / file, StoredFile(kept, file).read_bytes())
             console.print(f"the {kind} {name} is restored", markup=False)
-        if last.outputs is not None:
-            delivery.deliver_missing(kept.name, last.outputs, kept)

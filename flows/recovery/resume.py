@@ -46,7 +46,6 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import (
     Workspace,
 )
-from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.history.generated_names import generated_names, with_name
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.stages.plan import plan_experiment
@@ -126,8 +125,6 @@ def resume_experiment(
     if change := change_of_data(config):
         warn(change)
     if not keys and is_simulated:
-        with opened(workspace) as (_, ledger), delivering(ledger.workspace, warn) as delivery:
-            deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
         return
     with accepting_snapshot():

@@ -46,13 +46,12 @@ from quorumlab.sim_core.ledger.upkeep.shorter_tables import (
 )
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.files.run_files import RunFiles, attempt_name, stored_files
+from quorumlab.sim_core.runs.files.run_files import RunFiles, stored_files
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.ledger import RetentionConfig
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 from quorumlab.sim_core.versions.private_copy.copies import abandoned, remove_abandoned
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.history.deleted_files import remove_files
@@ -218,14 +217,8 @@ def find_removals(
 
 
 def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str], None]) -> Removal:
-    """Return a `Removal` for the attempts that no experiment uses.
-
-    An attempt is kept if its output files are still waiting to be delivered to the user's folder.
-    """
-    pending = {run.partition("-")[0] for run in DeliveryRecord(workspace.folder).pending_runs()}
-    unused = [
-        a for a in unused_attempts(ledger) if attempt_name(a.run_key, a.attempt) not in pending
-    ]
+    """Return a `Removal` for the attempts that no experiment uses."""
+    unused = unused_attempts(ledger)
     files = RunFiles(workspace.folder)
     attempts = [(a.run_key, a.attempt) for a in unused]
     folders = files.folders_of(attempts)
@@ -281,21 +274,16 @@ def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
 
     The leftovers include copies of the project and unfinished outputs.
     """
-    record = DeliveryRecord(workspace.folder)
     copies = abandoned()
     is_idle = not any(
         is_at_work(ledger.engine, experiment.name) for experiment in ledger.experiments()
     )
     parts = RunFiles(workspace.folder).unfinished() if is_idle else []
-    outputs = record.temporary_files()
 
-    def remove_outputs() -> None:
-        # Acquiring the lock waits for any delivery of outputs that is in progress.
-        with record.locked():
-            for path in (*record.temporary_files(), *parts):
-                temporary.remove(path)
+    def remove_parts() -> None:
+        for path in parts:
+            temporary.remove(path)
 
-    n_bytes = sum(map(_bytes_of, outputs)) + sum(map(bytes_below, parts))
     return [
         Removal(
             "workers' copies of projects",
@@ -303,7 +291,7 @@ def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
             sum(map(_bytes_without_links, copies)),
             remove_abandoned,
         ),
-        Removal("unfinished outputs", len(outputs) + len(parts), n_bytes, remove_outputs),
+        Removal("unfinished outputs", len(parts), sum(map(bytes_below, parts)), remove_parts),
         _temporary_folders(workspace, is_idle=is_idle),
     ]
 

@@ -42,8 +42,7 @@ def showing_activity(console: Console) -> Iterator[Callable[[str], None]]:
 def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> None:
     """Print which files a user's model can still change outside its private copy of the project.
 
-    Some commands, such as the dry run, do not deliver a run's output files to the project. These
-    commands call this function before they start a run.
+    Commands that store nothing, such as the dry run, call this function before they start a run.
 
     Args:
         settings: The model's settings. Nothing is printed unless they refer to a stored version.

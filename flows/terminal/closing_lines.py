@@ -27,7 +27,7 @@ from quorumlab.sim_core.system.machine.paths import installed_program
 from quorumlab.sim_core.text.messages import counted, expect_known, listed, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.files.result_folder import PAGE, SPREADSHEET
+from quorumlab.tasks.report.files.result_folder import OUTPUTS, PAGE, SPREADSHEET
 from quorumlab.tasks.services.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import REPORT, Session
 
@@ -106,7 +106,7 @@ def places_of_results(outcome: Outcome, session: Session, link: Callable[[str], 
         if session.config.output.tables
         else {"results": ""}
     )
-    for title, name in {**files, **outcome.conclusion.main_files}.items():
+    for title, name in {**files, "files": OUTPUTS, **outcome.conclusion.main_files}.items():
         if (session.folder / name).exists():
             lines.append(f"{title:<12} {_relative_path(session.folder / name)}")
     if outcome.figure is not None:

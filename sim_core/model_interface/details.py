@@ -37,7 +37,7 @@ class Details(TypedDict, total=False):
     incidental: dict[str, str]  # see there too
     reaches_out: bool  # it has used a server or another program; see `flows.launching.runs_check`
     uses_server: bool  # it has connected to a server, so only its own experiment reuses it
-    appended: list[str]  # the files that the run has appended to
+    appended: list[str]  # only of releases up to 0.9.0
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     arrays: dict[str, Any]  # see `runs.records.stored.ArrayDescription`
     list_groups: list[dict[str, Any]]  # see `runs.records.stored.ListGroup`

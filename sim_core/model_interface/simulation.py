@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.model_interface.entries import Entries
-from quorumlab.sim_core.model_interface.outputs import FilePlace, Outputs
+from quorumlab.sim_core.model_interface.outputs import FilePlace, Output
 
 Arrays = dict[str, NDArray[Any]]
 ALLOWED_DTYPES = frozenset(
@@ -71,8 +71,8 @@ class Progress:
     """Time that the run has taken before its start, in `LookAhead.look_ahead`."""
     large_files: Mapping[str, FilePlace] = field(default_factory=dict)
     """Further `files` that are too large for memory. The engine removes them once it has read them."""
-    outputs: Outputs | None = None
-    """Says which of the files belong in the user's folder, once the ledger has the run."""
+    outputs: tuple[Output, ...] = ()
+    """Those of the files that the model has written."""
     has_started_over: bool = False
     """Whether a resumed run could not use its state, so that these are its steps from step 0."""
     isolation_seconds: float = 0.0

@@ -1,7 +1,7 @@
 """Record which files a run's Python processes open. Compiled code opens its files unnoticed.
 
 quorumlab needs to know a run's inputs to decide whether the run still holds after an edit, and its
-outputs to deliver them. The audit hook of `startup` sees the events. This module keeps those of the
+outputs to store them. The audit hook of `startup` sees the events. This module keeps those of the
 run's own process in memory. Python programs that the model starts get the hook through PYTHONPATH,
 and append their events to a *journal* file, which is read here too.
 

@@ -140,12 +140,11 @@ class RunContent:
     @classmethod
     def of_progress(cls, run: Progress) -> RunContent:
         """Return the whole output of a run that was simulated in one piece."""
-        outputs = run.outputs.entries if run.outputs else ()
         return replace(
             cls.of_result(run.results, run.details, run.files),
             series=run.metrics,
             length=run.details.get("length"),
-            files={output.name: output.sha256 for output in outputs if output.has_content},
+            files={output.name: output.sha256 for output in run.outputs},
         )
 
 

@@ -37,7 +37,7 @@ from quorumlab.sim_core.model_interface.capabilities import Branching, OwnEntrie
 from quorumlab.sim_core.model_interface.entries import Entries
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words, stored_steps
 from quorumlab.sim_core.model_interface.model import Model
-from quorumlab.sim_core.model_interface.outputs import FilePlace, Outputs
+from quorumlab.sim_core.model_interface.outputs import FilePlace, Output
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.model_interface.simulation import (
     ExecutionOptions,
@@ -148,7 +148,7 @@ class Segment:
     files: Mapping[str, bytes] = field(default_factory=dict)
     """See `Progress.files`."""
     large_files: Mapping[str, FilePlace] = field(default_factory=dict)
-    outputs: Outputs | None = None
+    outputs: tuple[Output, ...] = ()
 
     @property
     def n_steps(self) -> int:

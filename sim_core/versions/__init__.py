@@ -1,9 +1,8 @@
-"""What happens to a user's files: versions of the project, private copies to run in, and delivery.
+"""What happens to a user's files: versions of the project, and private copies to run in.
 
 A user's model reads and writes files as it likes. If its runs worked in the user's folder, parallel runs
 would overwrite each other's files, an edit would reach the middle of an experiment, and you could not tell
-later which files a result came from. This package prevents all three, and still leaves the outputs where
-a plain loop would leave them.
+later which files a result came from. This package prevents all three.
 
 Terms:
 
@@ -13,7 +12,8 @@ Terms:
 - A version's `id` (`frozen` in the settings) names its exact files. Its *code hash* (`code`) is part of
   the run keys. Versions with the same code hash share their runs.
 - A *private copy* (`Checkout`) is a temporary folder with a version's files, in which runs work.
-- An *output* is what a run has made or changed in that copy. *Delivery* puts it into the project.
+- An *output* is a file that a run has made or changed in that copy. It never reaches the project, so it
+  cannot become the input of another run.
 
 The order of events:
 
@@ -23,18 +23,10 @@ The order of events:
 2. A worker makes a private copy (`private_copy/`), and executes a run there.
 3. The worker records what the run has used of the version (`use.py`) and beyond it. It collects the
    outputs, and resets the copy for the next run.
-4. The driver marks the outputs as pending, writes the result to the ledger, and then delivers the outputs
-   (`delivering/`).
-5. `written.py` remembers that these files are outputs, so that step 1 of the next command leaves them out.
 
 For example, `model.py` reads `rate.csv` and writes `out.csv`. The version covers `model.py` and `rate.csv`.
 If the user edits `rate.csv` during a sweep, the remaining runs still read the stored content. Each run
-writes its own `out.csv`, which the workspace keeps under `run_files/`, and the project ends up with the
-last run's. The next command does not take `out.csv` for a new input, and so can reuse the runs.
+writes its own `out.csv`, which the user finds in the experiment's folder, under `files/`.
 
-This package is not part of `user_models/`, because `tasks/` calls delivery, which needs nearly all of it,
-and the engine must not import a model's package.
-
-`sim_core/versions/` is outside `user_models/`. The engine delivers the outputs of runs, delivery
-needs nearly all of that package, and the engine must not import a model's package.
+This package is not part of `user_models/`, because archives, `clean` and the executors need it too.
 """

@@ -45,7 +45,7 @@ SQLITE = frozenset({".db", ".sqlite", ".sqlite3", ".gpkg"})
 NO_LOG = (MISSING, hashlib.sha256().hexdigest())
 CACHES = frozenset({"__pycache__", ".ipynb_checkpoints"})
 TEMPORARY = ".quorumlab-"
-"""Beginning of the name of an output that is being written."""
+"""Beginning of the name of a file that quorumlab is writing."""
 TOOL_FOLDERS = frozenset(
     {".git", ".hg", ".svn", ".dvc", ".pixi", ".tox", ".mypy_cache", "node_modules", "mlruns"}
 )

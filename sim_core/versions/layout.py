@@ -11,8 +11,7 @@ these become links:
 
 What the model names gets its room first. A folder is taken whole or not at all, unless the version has
 stored a file in it. So if `data/` has two files of 1 GiB, the copy has a real `model.py` and a link `data`,
-and `sharing.py` tells the user that runs write there directly. The model's earlier outputs are left out, so
-that a run does not depend on which runs came before it.
+and `sharing.py` tells the user that runs write there directly.
 """
 
 from __future__ import annotations
@@ -42,15 +41,13 @@ class LayoutBuilder:
         self,
         root: Path,
         *,
-        hidden: Collection[Path],
         needed: Collection[Path],
         named: Collection[Path],
         is_shared: Callable[[Path], bool],
     ) -> None:
-        """`hidden` is left out, `needed` is always copied, and `named` is copied first."""
+        """`needed` is always copied, and `named` is copied first."""
         self.entries: dict[Path, Entry] = {}
         self._root = root
-        self._hidden = hidden
         self._is_shared = is_shared
         self._needed = {part for path in needed for part in (path, *path.parents)}
         self._named = {part for path in named for part in (path, *path.parents)}
@@ -120,13 +117,8 @@ class LayoutBuilder:
         return Entry(relative_name(path, self._root), kind, stat.S_IMODE(mode), target)
 
     def _children(self, folder: Path) -> Iterable[Path]:
-        return [
-            path
-            for path in folder.iterdir()
-            if path.name != BYTECODE
-            and not path.name.startswith(TEMPORARY)
-            and path not in self._hidden
-        ]
+        paths = (path for path in folder.iterdir() if path.name != BYTECODE)
+        return [path for path in paths if not path.name.startswith(TEMPORARY)]
 
     def _rank(self, path: Path) -> tuple[bool, bool, float, str]:
         """Return a key that puts named paths first, then small files, and hidden folders last."""

@@ -89,7 +89,7 @@ class Version(Frozen):
     others: tuple[Inside, ...] = ()
     """Files and folders that are not covered. Runs see them as they are now."""
     outputs: dict[Inside, str | None] = Field(default_factory=dict)
-    """Files that the model wrote, hidden from runs, with the meaning of the file that each replaced."""
+    """Up to 0.9.0: the files that runs had put into the project, with the meaning of what each replaced."""
     named: tuple[str, ...] = ()
     """Paths and patterns beyond `files` that the code or `inputs` names, absolute or from `start`."""
     modules: tuple[str, ...] = ()
@@ -153,10 +153,7 @@ class Version(Frozen):
 
     @cached_property
     def meanings(self) -> dict[str, str]:
-        """The meaning of each file, as if the model had overwritten none.
-
-        Otherwise a model that overwrites an old `out.csv` would change its own code hash.
-        """
+        """The meaning of each file, as if the `outputs` had replaced none."""
         replaced = {name: was for name, was in self.outputs.items() if was is not None}
         return replaced | {name: file.meaning for name, file in self.files.items()}
 

@@ -11,7 +11,6 @@ may be killed at any time. A *batch* is a list of runs that one worker gets at o
     form the next batch                      scheduling/
     start a thread for each batch            orchestrator
     claim, simulate, store, and retry        simulating/
-    put outputs into the user's folder       deliver_outputs
     report to the user                       progress/
 
 For example, a sweep of 200 runs on 2 cores gets two worker processes. Three batches are *in flight*

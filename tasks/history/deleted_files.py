@@ -10,23 +10,18 @@ from quorumlab.sim_core.ledger.upkeep.deletion import Unused
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.files.run_files import RunFiles, attempt_name, remove_stored
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 
 
 def remove_files(
     workspace: Path, unused: Collection[Unused], note: Callable[[str], None] = lambda _: None
 ) -> None:
-    """Delete the files of attempts from the workspace, and cancel their pending deliveries.
+    """Delete the files of attempts from the workspace.
 
     If the user may have added or edited a file, the file is kept, and its location is passed to
     `note`.
     """
-    record = DeliveryRecord(workspace)
     attempts = [(a.run_key, a.attempt) for a in unused]
     names = {attempt_name(*attempt) for attempt in attempts}
-    for run in record.pending_runs():
-        if run.partition("-")[0] in names:
-            record.finish(run)
     files = RunFiles(workspace)
     live = ActivityFiles(workspace)
     for run_key in live.runs_with_output() & {attempt.run_key for attempt in unused}:

@@ -85,7 +85,7 @@ from quorumlab.tasks.mlflow.store.creation import (
     local_folder,
 )
 from quorumlab.tasks.mlflow.store.database import DATABASE, FILES
-from quorumlab.tasks.report.files.result_folder import DATA_DOCS
+from quorumlab.tasks.report.files.result_folder import DATA_DOCS, OUTPUTS
 
 if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient
@@ -301,12 +301,12 @@ def _upload(target: Target, run: RunInfo, texts: Mapping[str, str], folder: Path
 def _paths_to_upload(folder: Path) -> list[Path]:
     """Return the paths to upload from an experiment's folder.
 
-    The subfolders that hold the large run tables, the Data Docs or unfinished files are not
+    The subfolders that hold the runs' tables and outputs, the Data Docs or unfinished files are not
     uploaded. If any of them exists, return the folder's other entries. Otherwise return the folder
     itself.
     """
     # Hidden entries are still being written, or were never completed.
-    large = [folder / TABLES, folder / DATA_DOCS, *folder.glob(f"{HIDDEN}-*")]
+    large = [folder / TABLES, folder / OUTPUTS, folder / DATA_DOCS, *folder.glob(f"{HIDDEN}-*")]
     if not any(map(Path.is_dir, large)):
         return [folder]
     return [part for part in folder.iterdir() if part not in large]

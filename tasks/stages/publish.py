@@ -15,7 +15,7 @@ from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
-from quorumlab.sim_core.versions.written import note_own_files
+from quorumlab.sim_core.versions.file_log import note_own_files
 from quorumlab.tasks.mlflow.contents.descriptions import describe_experiment
 from quorumlab.tasks.mlflow.job import Published, Written, job_of
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped

@@ -40,14 +40,11 @@ from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.prefixes import has_warm_ups
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings.metric_settings import named_metrics
-from quorumlab.sim_core.versions.delivering.delivery import Delivery
 from quorumlab.sim_core.versions.private_copy.copies import remove_abandoned
-from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.progress.failures import BatchHasFailures, Failures
 from quorumlab.tasks.execution.progress.isolation_cost import IsolationCost
@@ -108,10 +105,6 @@ def simulate(
     is_seed_checked = False
     stages = orchestrator or Orchestrator()
     with refusing_shared_seeds(session), contextlib.ExitStack() as stack:
-        delivery = stack.enter_context(
-            delivering(session.workspace.folder, session.warn, session.listener.note)
-        )
-        deliver_pending(session.ledger, session.name, delivery, is_last=False)
         for round_plan in rounds(session, plan, lambda: sum(executed)):
             first_runs = FirstRuns(session, round_plan)
             is_once = first_runs.drop_copies()
@@ -126,7 +119,7 @@ def simulate(
                     needs = Placement.of(first.model).needs(session.config, round_plan.configs)
                     executor = _start_executor(session, round_plan, needs, stack)
                     stack.callback(stages.close)
-                    dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
+                    dispatcher = _Dispatcher(session, executor, stages, needs, plan)
                 # A search expects some points to fail, and a repeated command must not stop again
                 # at the runs that failed the first time. See `execution/scheduling/early_failure.py`.
                 explores = method_of(session.config).traits.explores
@@ -148,9 +141,6 @@ def simulate(
             if is_once:
                 session.note(RUNS_ONCE)
                 session.telemetry.planned(len(round_plan.labels))
-        if delivery.record.pending_runs():
-            session.listener.stage("delivering outputs")
-            deliver_pending(session.ledger, session.name, delivery)
     remove_garbage(session.ledger, session.checkpoints, session.name)
     return dispatcher.effort() if dispatcher else SimulationEffort()
 
@@ -185,14 +175,11 @@ class _Dispatcher:
         session: Session,
         executor: Executor,
         orchestrator: Orchestrator,
-        delivery: Delivery,
         needs: Needs,
         plan: Plan,
     ) -> None:
         self._needs = needs
         self._isolation = IsolationCost(session.note)
-        self._delivery = delivery
-        self._files = RunFiles(session.workspace.folder)
         self._session = session
         self._executor = executor
         self._orchestrator = orchestrator
@@ -351,10 +338,6 @@ class _Dispatcher:
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(backlog, errors)
-                # Deliver outputs only while no worker is waiting for its next batch.
-                while context.deliverable and ended.empty():
-                    run = self._files.of(*context.deliverable.popleft()).name
-                    self._delivery.deliver(run, is_last=False)
                 n_steps = context.steps + context.shared.finished_steps
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 self._show_activity(context)

@@ -57,6 +57,7 @@ from quorumlab.tasks.report.files.result_folder import (
     VERDICT,
     ResultFolder,
 )
+from quorumlab.tasks.report.files.run_outputs import write_outputs
 from quorumlab.tasks.report.page import report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.session import Session
@@ -73,7 +74,7 @@ NOT_IN_LARGE_TABLES = (
     "orchestrator",
     "executor",
 )
-EDITION = 6
+EDITION = 7
 """Raise this number after you correct what the files show. A repeated command then writes them again."""
 
 
@@ -237,15 +238,17 @@ def steps_source(session: Session) -> StepsOf:
 
 
 def make_files(session: Session, outcome: Outcome, kept: Sequence[Path] = ()) -> list[Path]:
-    """Write the tables, figures and report, and return their paths.
+    """Write the outputs of the runs, the tables, figures and report, and return their paths.
 
     If the large tables are up to date, `kept` has their files, and they are not written again.
     """
     config = session.config
     if config.output.plots and config.figure_functions:
         FUNCTIONS.start()
-    files = _write_tables(session, outcome) if config.output.tables else []
+    runs = outcome.results.all_runs
+    files = write_outputs(session.workspace.folder, session.folder, runs, session.warn)
     if config.output.tables:
+        files += _write_tables(session, outcome)
         files += kept or [_write_steps(session, outcome)]
     if has_figures(session.folder) and not (config.output.plots and config.output.tables):
         files += _withdraw_figures(session)

@@ -30,8 +30,8 @@ For example, `model.py` opens `rate.csv` and counts `glob("data/*.csv")`. Then `
 `rate.csv` are certain, `data/a.csv` is likely, and `data/notes.txt` and `draft.py` are unneeded.
 
 A record does not distinguish a file that was opened from a file whose metadata was only queried.
-For that distinction, the guesses consult the history of the project's files
-(`versions/written.py`). `project.py` then packs the files, and applies `--exclude` and the rules
+For that distinction, the guesses consult the log of opened files
+(`versions/file_log.py`). `project.py` then packs the files, and applies `--exclude` and the rules
 for secrets.
 """
 
@@ -53,13 +53,13 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.versions.file_log import opened_files
 from quorumlab.sim_core.versions.fingerprints import MISSING, code_cells, files_at
 from quorumlab.sim_core.versions.freezing.git import tracked_in
 from quorumlab.sim_core.versions.mentions import QUOTED, SCRIPTS, SETTINGS, absolute, words_in
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.use import MAX_PATHS, Contents, Use, UsedFiles
 from quorumlab.sim_core.versions.version import Kind, Version
-from quorumlab.sim_core.versions.written import History, WrittenFiles
 
 ENDING = re.compile(r"\.\w+")
 UNUSED = "no run used it"
@@ -166,15 +166,15 @@ class _Clues:
         without_listings = replace(use, paths=paths, trees=frozenset())
         needs.certain |= Contents(self._version).files_of(without_listings)
         needs.certain &= self._names
-        needs.likely |= (paths & self._names) - self._outputs
+        needs.likely |= paths & self._names
         # The record of a run with many files lists only their folders (`Use.shortened`). The
-        # history of the project's files still shows which of those files were opened.
+        # log of opened files still shows which of those files were opened.
         for tree in {tree for run_use in self._used.uses for tree in _collapsed_folders(run_use)}:
             files_in_tree = _names_below(tree, self._names)
             needs.certain |= files_in_tree & self._opened
             if (
                 not self._opened and len(files_in_tree) > MAX_PATHS // 2
-            ):  # the runs left no history here
+            ):  # the runs left no log here
                 needs.guesses |= files_in_tree
 
     def _add_from_listed_folders(self, needs: Needs) -> None:
@@ -223,7 +223,7 @@ class _Clues:
         into the record. So if the record contains all files of a listed folder, this method returns
         those that no run has opened.
         """
-        if not self._opened:  # without a history, no file is known to be unopened
+        if not self._opened:  # without a log, no file is known to be unopened
             return set()
         folders = (self._by_folder.get(tree, set()) for tree in use.trees)
         fully_queried = (
@@ -307,18 +307,9 @@ class _Clues:
         return sorted({row.config["program"] for row in self._rows})
 
     @cached_property
-    def _histories(self) -> list[tuple[str, History]]:
-        records = (WrittenFiles(self._store.workspace, program) for program in self._programs)
-        return [pair for record in records for pair in record.histories().items()]
-
-    @cached_property
     def _opened(self) -> set[str]:
         """The files that Python has opened in any of the workspace's runs of these models."""
-        return {name for name, history in self._histories if history.is_read}
-
-    @cached_property
-    def _outputs(self) -> set[str]:
-        return {name for name, _ in self._histories} - self._opened
+        return set().union(*(opened_files(self._store.workspace, name) for name in self._programs))
 
     def _resolve_links(self, name: str) -> str:
         return relative_name(os.path.realpath(self._root / name), self._root)

@@ -194,7 +194,7 @@ def compare(
     if csv_file is not None:
         write_whole(csv_file, csv_text(comparison_rows(report)))
     if (workspace.expanduser() / "versions").is_dir():
-        from quorumlab.sim_core.versions.written import note_own_files
+        from quorumlab.sim_core.versions.file_log import note_own_files
 
         note_own_files(workspace, filter(None, (json_file, csv_file)))
 

@@ -68,7 +68,7 @@ def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
         growth = _ledger_bytes(ledger) - before
     checkpoints = (_checkpoint_bytes(ledger) - checkpoints_before) / n_copies
     files = sum(len(content) for segment in trial.segments for content in segment.files.values())
-    outputs = [entry for s in trial.segments if s.outputs for entry in s.outputs.entries]
+    outputs = [output for segment in trial.segments for output in segment.outputs]
     large = {name for segment in trial.segments for name in segment.large_files}
     files += sum(output.size for output in outputs if output.stored_name in large)
     arrays = (each for s in trial.segments for each in arrays_of(s.details).items())

@@ -1,7 +1,7 @@
 """Save and restore what a run has done to its private copy of the project.
 
 A resumed run starts in a fresh copy. If the model appends a row to `log.csv` in each step, the rows
-of the earlier steps must be put back, or the delivered file would lack them.
+of the earlier steps must be put back, or the stored file would lack them.
 
 Before a run, quorumlab writes the *stamp* of each entry of the copy to `stamps.json`: its mode,
 inode, size and times (`versions/private_copy/checkout.py`). A snapshot holds every entry whose stamp differs

@@ -12,7 +12,7 @@ because a worker may be on another host. The driver stores them *before* it comm
 kill can then leave files without a result, which the next try replaces, but never a result without
 its files.
 
-If all files of a run are small and none is to be delivered to the user's folder, they go into one
+If all files of a run are small and the model has written none of them, they go into one
 database for all runs (`small_files`). The run's folder is then created only when a path is
 requested.
 
@@ -37,6 +37,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.hashing import content_hash, sha256_of_file
+from quorumlab.sim_core.model_interface.outputs import WRITTEN
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.files.small_files import MAX_BYTES, SmallFiles, StoredFile
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
@@ -193,9 +194,8 @@ class RunFiles:
             for name in segment.large_files:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 replace(arriving / content_hash(name), folder / name)
-            for output in segment.outputs.entries if segment.outputs else ():
-                if output.stored_name in segment.files or output.stored_name in segment.large_files:
-                    (folder / output.stored_name).chmod(output.mode & 0o777 | 0o600)
+            for output in segment.outputs:
+                (folder / output.stored_name).chmod(output.mode & 0o777 | 0o600)
         except OSError as error:
             raise FileWriteError(place=folder, reason=error.strerror) from error
         for epoch in range(sender[1] + 1) if segment.large_files else ():
@@ -288,6 +288,10 @@ class RunFiles:
             return _recorded_files(self._failure_with(run_key, horizon, attempt, error))
         output = ActivityFiles(self.folder.parent).output_file(run_key)
         return {PRINTED: output} if output.exists() else {}
+
+    def with_outputs(self) -> set[Path]:
+        """Return the folders of the results whose runs have written files."""
+        return {path.parent for path in self.folder.glob(f"*/{WRITTEN}")}
 
     def unfinished(self) -> list[Path]:
         """Return the folders with parts of files. Unless a command is running, a kill has left them."""

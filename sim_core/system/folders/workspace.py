@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -155,7 +156,9 @@ def link_whole(path: Path, source: Path) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.hardlink_to(source)
     except OSError:
-        write_whole(path, source.read_bytes())
+        with writing_whole(path) as file, source.open("rb") as content:
+            shutil.copyfileobj(content, file)
+        shutil.copymode(source, path)
 
 
 @contextmanager

@@ -60,11 +60,11 @@ from quorumlab.sim_core.user_models.process.shared_writing import this_writer
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.secret_values import Secrets, is_secret
 from quorumlab.sim_core.user_models.settings.stamp import has_current_stamp
+from quorumlab.sim_core.versions.file_log import FileLog
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version, library_differences
-from quorumlab.sim_core.versions.written import WrittenFiles
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.process.control.spare import Spare
@@ -94,7 +94,7 @@ class LoadedModel:
             spare.await_pause()
         self.store = store
         self.checkout = Checkout(version, store, spare.checkout if spare else None)
-        self.written = WrittenFiles(store.workspace, name_of(settings.program))
+        self.file_log = FileLog(store.workspace, name_of(settings.program))
         self.expected = store.expected(version.id)
         """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""
         self.is_clean = True
@@ -318,13 +318,8 @@ class LoadedModel:
         return self._calls[id(settings)][1]
 
     def explained(self, error: ModelFailed) -> str:
-        """Return an error with the user's own paths, and with advice if it is about a hidden output."""
-        text = self.checkout.as_original(str(error))
-        if hidden := [name for name in self.checkout.version.outputs if name in text]:
-            text += (
-                f"\n  Runs do not see what earlier runs wrote. To read it, set inputs=[{hidden[0]}]"
-            )
-        return text
+        """Return an error with the user's own paths."""
+        return self.checkout.as_original(str(error))
 
     def close(self) -> None:
         """End the process and remove the copy."""

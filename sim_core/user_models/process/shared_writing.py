@@ -25,12 +25,12 @@ from quorumlab.sim_core.model_process.startup._quorumlab_writers import (
     marks_of,
 )
 from quorumlab.sim_core.system.folders.user_folders import private_folder
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.private_copy.checkout import Checkout
-from quorumlab.sim_core.versions.private_copy.conflicts import as_override
 from quorumlab.sim_core.versions.private_copy.manifest import Opened
 
 
@@ -45,7 +45,7 @@ def expect_steady_inputs(checkout: Checkout, changed: Iterable[str]) -> None:
         raise ModelFailed(
             f"{listed(names)} changed while the experiment ran, so its runs may have read different "
             "data. If you have changed it, repeat quorumlab run. If the model writes it, set "
-            f"executor=inline {as_override('ignore', [*checkout.version.ignore, *names])}"
+            f"executor=inline {_also_ignoring(checkout, names)}"
         )
 
 
@@ -65,7 +65,7 @@ def expect_no_other_writer(checkout: Checkout, opened: Opened, began_ns: int) ->
         raise ModelFailed(
             f"runs wrote {listed(names)} at the same time, so one may have read what another wrote. "
             "To run them one after the other, set executor=inline. If the file is only a log, set "
-            f"{as_override('ignore', [*checkout.version.ignore, *names])}"
+            f"{_also_ignoring(checkout, names)}"
         )
 
 
@@ -92,6 +92,14 @@ def writing_again(checkout: Checkout, opened: Opened) -> Iterator[None]:
 def this_writer() -> str:
     """Return the value of `WRITER` for the models of this process."""
     return str(_folder_of_marks() / str(os.getpid()))
+
+
+def _also_ignoring(checkout: Checkout, added: Iterable[str]) -> str:
+    """Return the setting `ignore` with further paths, as it is typed in a shell."""
+    names = (*checkout.version.ignore, *added)
+    plain = str.maketrans("", "", "./_-")
+    items = (name if name.translate(plain).isalnum() else f'"{name}"' for name in names)
+    return shell.quote(f"ignore=[{','.join(dict.fromkeys(items))}]")
 
 
 def _shared(checkout: Checkout, paths: Iterable[str]) -> list[Path]:

@@ -41,6 +41,7 @@ from quorumlab.sim_core.user_models.process.pool import adopt, described, loaded
 from quorumlab.sim_core.user_models.reuse.earlier import EARLIER
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.intervention import locations_of
+from quorumlab.sim_core.versions.file_log import is_redirected_output, note_own_files
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.freezing.freeze import Project, freeze
 from quorumlab.sim_core.versions.mentions import (
@@ -57,7 +58,6 @@ from quorumlab.sim_core.versions.private_copy.manifest import named_inputs, no_c
 from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.use import Contents
 from quorumlab.sim_core.versions.version import Kind, Version
-from quorumlab.sim_core.versions.written import WrittenFiles, is_redirected_output, note_own_files
 
 SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "workspace"})
 """The settings that decide what is frozen."""
@@ -100,8 +100,7 @@ def todays_version(
     project = Project(
         root, start, store.workspace, source.inputs, source.ignore, is_command, edited
     )
-    histories = WrittenFiles(store.workspace, name_of(source.program)).histories()
-    draft, contents = freeze(project, mentions, histories)
+    draft, contents = freeze(project, mentions)
     hold(draft, contents)
     if (earlier := EARLIER.get()) is not None:
         draft = earlier.version(source, draft)

@@ -85,7 +85,6 @@ class ExternalBranching(Branching, Project):
             return None
         return replace(
             saved,
-            appended={},  # the leader has delivered these rows, and the follower has not
             first_responses=[],
             verdict={},
             why_started_over="",

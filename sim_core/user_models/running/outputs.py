@@ -10,8 +10,7 @@ has opened (`Opened`). The private copy shows what any program has changed (`Che
    with the result. Large ones are moved aside, because the copy is reset for the next run.
 
 Most runs write nothing and read only files of their version. They leave `at_end` early, since all this
-would otherwise take longer than a short run. Nothing here writes to the user's folder: the driver does
-that later (`versions/delivering/delivery.py`).
+would otherwise take longer than a short run.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ from typing import Any
 
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
-from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
+from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output
 from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.model_process.startup._quorumlab_use import (
     IMPORTS_FROM,
@@ -38,7 +37,6 @@ from quorumlab.sim_core.runs.files import small_files
 from quorumlab.sim_core.runs.records.stored import ArrayDescription, array_file, table_file
 from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.read_variables import joined
@@ -49,15 +47,9 @@ from quorumlab.sim_core.user_models.process.shared_writing import (
     expect_no_other_writer,
     expect_steady_inputs,
 )
-from quorumlab.sim_core.user_models.settings.external import name_of
 from quorumlab.sim_core.versions.fingerprints import TOO_MANY
 from quorumlab.sim_core.versions.mentions import absolute
-from quorumlab.sim_core.versions.private_copy.checkout import Content
-from quorumlab.sim_core.versions.private_copy.collection import UNCHECKED, collect_outputs
-from quorumlab.sim_core.versions.private_copy.conflicts import (
-    expect_no_missed_outputs,
-    own_tracking,
-)
+from quorumlab.sim_core.versions.private_copy.collection import collect_outputs, own_tracking
 from quorumlab.sim_core.versions.private_copy.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.use import Record, Use
 
@@ -73,7 +65,7 @@ class Collected:
 
     files: dict[str, bytes] = field(default_factory=dict)
     large_files: dict[str, FilePlace] = field(default_factory=dict)
-    outputs: Outputs | None = None
+    outputs: tuple[Output, ...] = ()
     warnings: list[Doubt] = field(default_factory=list)
 
     def add_tables(self, tables: Mapping[str, str]) -> None:
@@ -129,7 +121,7 @@ class Collected:
 
 
 class RunFolder:
-    """The files that one run reads and writes. It writes nothing to the user's folder."""
+    """The files that one run reads and writes."""
 
     def __init__(
         self,
@@ -149,10 +141,6 @@ class RunFolder:
         self._inputs = RunInputs(loaded.checkout, parameters, loaded.expected)
         self.manifest = dict(saved.inputs)
         """The hashes of the run's inputs beyond its version."""
-        self.beginnings = {name: Content(*found) for name, found in saved.beginnings.items()}
-        """What the run has found in the files that it appends to."""
-        self.delivered = dict(saved.appended)
-        """For each appended file, the size up to which a shorter horizon has delivered it."""
         self._usage = usage_of(loaded.checkout)
         self._earlier = Use.of(saved.used) if saved.step else NOTHING
         """What the run had used before its checkpoint, or None if that was not observed."""
@@ -162,7 +150,7 @@ class RunFolder:
         """The variables that the run has read, and whether it has reached a server or a program."""
 
     def at_checkpoint(self, opened: Opened, for_later: Collection[str] = ()) -> None:
-        """Note the inputs so far, and where the run's own part of each appended file begins.
+        """Note the inputs so far.
 
         `for_later` are files of the project that a run reads only after this step. Their access times
         may be those of an earlier run in this copy, so they count only if this run has opened them.
@@ -175,17 +163,6 @@ class RunFolder:
         expect_no_other_writer(self._checkout, opened, self._began_ns)
         self._note_use(opened, self._checkout.read_files().difference(for_later))
         self._note_inputs(opened, ())
-        for path in map(Path, opened.appended):
-            first = self._checkout.first.get(path, Content(0, UNCHECKED))
-            self.beginnings.setdefault(relative_name(path, self._checkout.cwd), first)
-
-    def start_over(self) -> None:
-        """Forget a checkpoint's beginnings. Delivered rows are still skipped if they keep their place."""
-        for name, was in self.beginnings.items():
-            now = self._checkout.first.get(absolute(name, self._checkout.cwd))
-            if was.size != (now.size if now else 0):
-                self.delivered.pop(name, None)
-        self.beginnings.clear()
 
     def at_end(self, opened: Opened, *, is_lasting: bool) -> Collected:
         """Return the run's outputs.
@@ -200,45 +177,33 @@ class RunFolder:
         read, changes = checkout.after_run(opened.written)
         self._note_use(opened, read)
         self._loaded.is_clean = checkout.was_untouched
+        if not self._is_dry:
+            self._inputs.log_opened(opened, self._loaded.file_log)
         if not changes and not self.manifest and self._inputs.is_covered(opened):
-            if not self._is_dry:
-                self._inputs.record_covered(opened, self._loaded.written)
             return Collected()
         if held := self._held_open(changes, is_lasting=is_lasting):
             opened = replace(opened, written={**opened.written, **dict.fromkeys(held, "a")})
-        earlier = {name: Content(size, UNCHECKED) for name, size in self.delivered.items()}
-        found = dict(collect_outputs(checkout, changes, opened, self.beginnings | earlier))
-        appended = {
-            output.name: path for output, path in found.items() if output.kind == "appended"
-        }
-        self.delivered = {name: path.stat().st_size for name, path in appended.items()}
-        checkout.held |= {path for path in appended.values() if str(path) in held}
-        written = [path for output, path in found.items() if output.kind != "folder"]
-        self._note_inputs(opened, written)
-        if not self._is_dry:
-            self._inputs.record_files(opened, self._loaded.written)
+            checkout.held |= set(map(Path, held))
+        found = dict(collect_outputs(checkout, changes, opened))
+        self._note_inputs(opened, [path for path in changes if path.is_symlink() or path.is_file()])
         end_writing(checkout, opened)
         expect_no_other_writer(checkout, opened, self._began_ns)
         expect_steady_inputs(checkout, self._inputs.changed(self.manifest))
-        expect_no_missed_outputs(checkout, opened, sorted(self._declared))
-        collected = Collected(warnings=[*own_tracking(Path(output.name) for output in found)])
-        if found:
-            collected.outputs = Outputs(
-                checkout.version.id, name_of(self._loaded.program), (*found,)
-            )
-            self._take_contents(found, collected)
+        warnings = [*own_tracking(Path(output.name) for output in found)]
+        collected = Collected(outputs=(*found,), warnings=warnings)
+        self._take_contents(found, collected)
         return collected
 
     def after_failure(self) -> dict[str, bytes]:
         """Return the files that a failed run has written, smallest first, and the ends of further ones."""
-        written = collect_outputs(self._checkout, self._checkout.changes(), Opened(), {})
+        written = collect_outputs(self._checkout, self._checkout.changes(), Opened())
         files = dict[str, bytes]()
         too_large = dict[str, Path]()
         room = MAX_SMALL_BYTES
         for output, path in sorted(written, key=lambda each: each[0].size):
             if (room := room - output.size) < 0:
                 too_large[output.stored_name] = path
-            elif output.has_content:
+            else:
                 files[output.stored_name] = path.read_bytes()
         for name, path in list(too_large.items())[-MAX_ENDS:]:
             with path.open("rb") as file:
@@ -305,7 +270,7 @@ class RunFolder:
         room = MAX_SMALL_BYTES
         aside = self._checkout.own_folder / "outputs"
         remove(aside)
-        for output in sorted(filter(lambda each: each.has_content, found), key=lambda o: o.size):
+        for output in sorted(found, key=lambda each: each.size):
             path = found[output]
             begin = path.stat().st_size - output.size
             if output.size <= room:

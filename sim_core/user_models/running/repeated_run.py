@@ -26,7 +26,7 @@ OF_TODAY = ("frozen", "workspace", "program", "python")
 
 
 def repeated(stored: RunSpec, today: ExternalSettings) -> RunContent:
-    """Execute a stored run in today's version, which has its code hash. Nothing is stored or delivered.
+    """Execute a stored run in today's version, which has its code hash. Nothing is stored.
 
     Raises:
         ConfigurationError: the run fails now.

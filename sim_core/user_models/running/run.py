@@ -206,14 +206,7 @@ class ExternalRun(SeparateProcess):
         }
         details, collected = self._finish(done)
         if saved is not None:
-            delivered = dict(self._folder.delivered)
-            saved = replace(
-                saved,
-                first_responses=[],
-                verdict=self._verdict,
-                appended=delivered,
-                why_started_over="",
-            )
+            saved = replace(saved, first_responses=[], verdict=self._verdict, why_started_over="")
         isolation_seconds = 0.0 if self._settings.isolation else done.get("isolation_seconds", 0.0)
         return [
             Progress(
@@ -303,7 +296,6 @@ class ExternalRun(SeparateProcess):
                     yield first
                 yield from responses
                 return
-        self._folder.start_over()
         self._first = 0
         self._step = 0
         yield from self._ask(self._request(saves=saves))
@@ -332,8 +324,6 @@ class ExternalRun(SeparateProcess):
             inputs=dict(self._folder.manifest),
             used=dict(self._folder.used),
             beyond=self._folder.beyond.copy(),
-            appended=dict(self._folder.delivered),
-            beginnings=dict(self._folder.beginnings),
             first_responses=self._check.steps[:KEPT_RESPONSES] if self._check else [],
         )
 
@@ -383,9 +373,6 @@ class ExternalRun(SeparateProcess):
         details |= self._folder.beyond
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest
-        outputs = collected.outputs.entries if collected.outputs else ()
-        if appended := [output.name for output in outputs if output.kind == "appended"]:
-            details["appended"] = appended
         if printed := self._loaded.answering.printed(MAX_PRINTED_BYTES):
             collected.files[PRINTED] = printed
         collected.add_tables(done["tables"])

@@ -9,8 +9,7 @@ and the records of the runs later narrow down which changes count (`use.py`). A 
   start experiments (`STUDY_FILES`) or draw figures (`figure_files.py`), the folders of tools, and what
   quorumlab itself has written.
 
-Earlier outputs of the model (`written.py`) and the matches of `ignore` are left out, unless they are
-required. In a project with too many files or bytes, only required and named files are covered.
+The matches of `ignore` are left out, unless they are required. In a project with too many files or bytes, only required and named files are covered.
 
 Every covered file is hashed, but not every one is *copied* into the workspace. A large file is not, and
 neither is a hidden file or one that git ignores, since those may hold secrets. `inputs` lifts the second
@@ -37,6 +36,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.paths import relative_name
+from quorumlab.sim_core.versions.file_log import is_redirected_output, own_files
 from quorumlab.sim_core.versions.fingerprints import (
     CACHES,
     MAX_COPIED_BYTES,
@@ -53,7 +53,6 @@ from quorumlab.sim_core.versions.freezing.git import commit_of, ignored_among
 from quorumlab.sim_core.versions.layout import LayoutBuilder
 from quorumlab.sim_core.versions.mentions import Mentions, absolute
 from quorumlab.sim_core.versions.version import Entry, File, Version
-from quorumlab.sim_core.versions.written import History, is_redirected_output, own_files
 
 MAX_PROJECT_BYTES = 2**30
 MAX_COPIED_IN_ALL = 100 * 2**20
@@ -97,9 +96,7 @@ class _Listing:
     folders: set[Path] = field(default_factory=set)
 
 
-def freeze(
-    project: Project, mentions: Mentions, histories: Mapping[str, History]
-) -> tuple[Version, dict[str, bytes]]:
+def freeze(project: Project, mentions: Mentions) -> tuple[Version, dict[str, bytes]]:
     """Return a project's version, still without libraries, and its contents to keep by SHA-256.
 
     Raises:
@@ -107,32 +104,15 @@ def freeze(
     """
     root = project.root
     ignore = GitIgnoreSpec.from_lines(project.ignore)
-    made_links = {
-        root / name
-        for name, known in histories.items()
-        if (root / name).is_symlink() and known.is_output(root / name) and known.is_link
-    }
-    # Outputs do not count towards the size of the project, or a sweep could make it too large.
-    unread = [name for name, known in histories.items() if not known.is_read]
-    whole = _list(project, ignore, unread, made_links)
+    whole = _list(project, ignore)
     listing = whole or _Listing()
     declared = _declared(project)
-    sources = {path for path in mentions.sources if not _is_any_of(made_links, path, *path.parents)}
-    required = {path for path in declared | sources if path.is_relative_to(root)}
-    named_inside, named = _named(project, mentions, listing.files | made_links, made_links)
-    outputs = {
-        root / name: history.replaced
-        for name, history in histories.items()
-        if root / name not in required and history.is_output(root / name)
-    }
+    required = {path for path in declared | mentions.sources if path.is_relative_to(root)}
+    named_inside, named = _named(project, mentions, listing.files)
     own = own_files(project.workspace)
     usual = {path for path in listing.files - own if _is_usual_input(path, root)}
     usual -= figure_files(project.start, usual)
-    hidden = set(outputs)
-    if hidden:  # an output may have a second name, through a link
-        targets = {path: path.resolve() for path in (usual | named_inside) - made_links}
-        outputs |= {path: outputs[real] for path, real in targets.items() if real in hidden}
-    optional = (usual | named_inside) - outputs.keys()
+    optional = usual | named_inside
     covered = required | {p for p in optional if not ignore.match_file(p.relative_to(root))}
     files, contents = _read(root, covered, declared)
     for name in (relative_name(path, root) for path in project.edited if path.suffix == ".ipynb"):
@@ -149,15 +129,14 @@ def freeze(
         workspace=project.workspace,
         files=files,
         folders=_names(folders - {root}, root),
-        others=_names(present - covered - folders - outputs.keys(), root),
-        outputs={path.relative_to(root).as_posix(): was for path, was in outputs.items()},
+        others=_names(present - covered - folders, root),
         named=tuple(sorted(named)),
         modules=tuple(sorted(mentions.modules)),
         ignore=tuple(project.ignore),
         is_partial=whole is None,
         commit=commit,
         is_dirty=is_dirty,
-        layout=_layout(project, mentions, ignore, hidden, files),
+        layout=_layout(project, mentions, ignore, files),
         required=_names(required, root),
     )
     return version, contents
@@ -167,7 +146,6 @@ def _layout(
     project: Project,
     mentions: Mentions,
     ignore: GitIgnoreSpec,
-    outputs: Collection[Path],
     files: Mapping[str, File],
 ) -> tuple[Entry, ...]:
     """Return what a private copy holds: the project, and the working folder if that is another."""
@@ -182,7 +160,6 @@ def _layout(
     needed = [start, *frozen, *(path.resolve() for path in frozen)]
     builder = LayoutBuilder(
         root,
-        hidden=outputs,
         needed=[path for path in needed if path.is_relative_to(root)],
         named={*named, *(root / name for name in files)},
         is_shared=is_shared,
@@ -201,26 +178,22 @@ def _names(paths: Collection[Path], root: Path) -> tuple[str, ...]:
     return tuple(sorted(path.relative_to(root).as_posix() for path in paths))
 
 
-def _list(
-    project: Project, ignore: GitIgnoreSpec, outputs: Sequence[str], skipped: Collection[Path]
-) -> _Listing | None:
+def _list(project: Project, ignore: GitIgnoreSpec) -> _Listing | None:
     """Return the files and folders of a project, or None as soon as they are too many or too large."""
     listing = _Listing()
     pending = [project.root]
     n_entries = 0
     n_bytes = 0
-    uncounted = {part for name in outputs for part in (Path(name), *Path(name).parents)}
     while pending:
         folder = pending.pop()
         for path in folder.iterdir():
             name = path.relative_to(project.root)
-            if _is_any_of(skipped, path) or not os.access(path, os.R_OK):
+            if not os.access(path, os.R_OK):
                 continue
             if path.is_file() and not ignore.match_file(name):
                 listing.files.add(path)
-                if name not in uncounted:
-                    n_entries = n_entries + 1
-                    n_bytes = n_bytes + path.stat().st_size
+                n_entries += 1
+                n_bytes += path.stat().st_size
             elif (
                 path.is_dir()
                 and not ignore.match_file(f"{name.as_posix()}/")
@@ -231,8 +204,7 @@ def _list(
                 if target != project.workspace and not folder.resolve().is_relative_to(target):
                     listing.folders.add(path)
                     pending.append(path)
-                    if name not in uncounted:
-                        n_entries += 1
+                    n_entries += 1
             if n_entries > MAX_FILES or n_bytes > MAX_PROJECT_BYTES:
                 return None
     return listing
@@ -253,23 +225,14 @@ def _declared(project: Project) -> set[Path]:
     return declared
 
 
-def _is_any_of(links: Collection[Path], *paths: Path) -> bool:
-    """Return whether a path is one of some links, also if it gets there through a link of the user's."""
-    return bool(links) and any(path.parent.resolve() / path.name in links for path in paths)
-
-
-def _named(
-    project: Project, mentions: Mentions, listed: set[Path], made_links: set[Path]
-) -> tuple[set[Path], set[str]]:
+def _named(project: Project, mentions: Mentions, listed: set[Path]) -> tuple[set[Path], set[str]]:
     """Return the named files to cover, and the names that each run must check for itself."""
     inside: set[Path] = set()
     sources = (path for path in mentions.sources if not path.is_relative_to(project.root))
     others = {relative_name(path, project.start) for path in sources}
     for name in {*mentions.paths, *map(os.path.expanduser, project.inputs)}:
         path = absolute(name, project.start)
-        # A run does not find the links that earlier runs have made, nor the files behind them.
-        found = (file for file in files_at(path) if not _is_any_of(made_links, *file.parents))
-        files = set(islice(found, MAX_FILES + 1))
+        files = set(islice(files_at(path), MAX_FILES + 1))
         is_inside = path.is_relative_to(project.root) and not os.path.isabs(name)
         if project.workspace.is_relative_to(path):
             continue

@@ -32,7 +32,7 @@ def at_commit(today: Version, commit: str) -> tuple[Version, dict[str, bytes]]:
     layout = {entry.name: entry for entry in today.entries(root)}
     files = dict(today.files)
     contents = dict[str, bytes]()
-    for name in sorted(changed_since(root, commit) - today.outputs.keys()):
+    for name in sorted(changed_since(root, commit)):
         folders = [str(folder) for folder in Path(name).parents]
         kinds = {layout[folder].kind for folder in folders if folder in layout}
         if kinds & {Kind.TOOL, Kind.IGNORED}:  # no result depends on these

@@ -40,13 +40,13 @@ from pathspec import GitIgnoreSpec
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.versions.file_log import FileLog
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES, MISSING, files_at, fingerprint
 from quorumlab.sim_core.versions.mentions import absolute, existing, is_system, words_in
 from quorumlab.sim_core.versions.private_copy.checkout import Checkout, outdated
 from quorumlab.sim_core.versions.private_copy.stamps import stamp_of
 from quorumlab.sim_core.versions.store import SHIPPED
 from quorumlab.sim_core.versions.version import Version
-from quorumlab.sim_core.versions.written import ANY_CONTENT, WrittenFiles
 
 UNSTEADY = "changed during the run"
 """Stands for a hash, and matches no file."""
@@ -96,10 +96,6 @@ class Opened:
             missed=[name for name, _ in both(self.missed)],
         )
 
-    def has_looked_for(self, path: Path) -> bool:
-        """Return whether the run would have noticed a file at a path."""
-        return str(path) in self.read or str(path) in self.missed or str(path.parent) in self.listed
-
 
 def named_inputs(version: Version, parameters: Any, start: Path, root: Path) -> dict[str, str]:
     """Return the hashes of the uncovered files that a model's code or parameters name."""
@@ -118,7 +114,7 @@ def _needs_watching(version: Version, name: str, start: Path, root: Path) -> boo
         is_covered = inside in version.folders and not any(
             other.startswith(f"{inside}/") for other in version.others
         )
-        if is_covered or inside in version.files or inside in version.outputs:
+        if is_covered or inside in version.files:
             return False
     return not is_ignored(version, name, inside, f"{name}/")
 
@@ -155,12 +151,6 @@ class RunInputs:
             return False
         return opened.read.keys() <= checkout.covered.keys()
 
-    def record_covered(self, opened: Opened, record: WrittenFiles) -> None:
-        """Record the files of the version that the run has read."""
-        covered = self._checkout.covered
-        for text in opened.read.keys() & covered.keys():
-            record.add_input(covered[text])
-
     def manifest(
         self,
         opened: Opened,
@@ -195,7 +185,6 @@ class RunInputs:
                 continue
             if (as_read := self._hash_as_read(path, stamp)) is not None:
                 hashes[name] = as_read
-            # An earlier run may have delivered its own file of that name, which this one has not seen.
             was_absent = text in opened.missed and checkout.is_private(path)
             if stamp is not None and (was_absent or not os.path.lexists(checkout.original(path))):
                 hashes.pop(name, None)  # made during the run, by another program
@@ -223,25 +212,14 @@ class RunInputs:
             )
         return changed
 
-    def record_files(self, opened: Opened, record: WrittenFiles) -> None:
-        """Record what the run has read in the project, and what it has written there through a link."""
+    def log_opened(self, opened: Opened, log: FileLog) -> None:
+        """Record the files of the project that the run has read."""
         checkout = self._checkout
-        version = self._checkout.version
-        self.record_covered(opened, record)
-        read = {*map(Path, opened.read.keys() - checkout.covered.keys()), *opened.absent}
-        shared = {path for path in map(Path, opened.written) if not checkout.is_private(path)}
-        for path in read | shared:
-            original = checkout.original(path)
-            if not original.is_relative_to(self._root):
-                continue
-            name = original.relative_to(self._root).as_posix()
-            is_covered = name in version.files
-            if path in read:
-                record.add_input(name)
-            elif original.is_file() and not (is_covered and path.suffix in READ_UNOBSERVED):
-                is_any = is_covered or opened.written[str(path)] == "a"
-                content = ANY_CONTENT if is_any else fingerprint(original)
-                record.add_output(name, content, version.meanings.get(name))
+        for text in opened.read:
+            if text in checkout.covered:
+                log.add(checkout.covered[text])
+            elif (original := checkout.original(Path(text))).is_relative_to(self._root):
+                log.add(original.relative_to(self._root).as_posix())
 
     def _hash_as_read(self, path: Path, stamp: list[int] | None) -> str | None:
         """Return the hash of a file as the run found it, or None for a temporary file that is gone."""

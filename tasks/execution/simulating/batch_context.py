@@ -57,11 +57,6 @@ class BatchContext:
         """Whether a run has given a seed of its own to a generator; see `SeedWatch`."""
         self.errors: dict[str, str] = {}
         """The error message of each failed run, by run key."""
-        self.deliverable: deque[tuple[str, int, int]] = deque()
-        """The runs whose result is stored and whose outputs still have to be delivered.
-
-        Each entry holds the run's key, horizon and attempt.
-        """
         self.workload = workload or Workload()
         self.unfinished = UnfinishedRuns(session)
         self.returned: deque[RunSpec] = deque()

@@ -11,8 +11,7 @@ parts, ahead of the segment. The batch's thread in the driver handles each segme
 3. The run's files are stored. They are stored before the result, so that no result lacks its files.
 4. The checkpoint is signed, and the segment is passed to the ledger's writer. The thread does not
    wait for the commit, so the worker can continue. Until the commit, the segment is *pending*.
-5. After the commit, the segment is counted and the progress display advances. After a run's last
-   segment, the run's outputs may be delivered to the user's folder.
+5. After the commit, the segment is counted and the progress display advances.
 
 For example, a run of 120 steps with `checkpoint.every=50` sends the segments 0-49, 50-99 and
 100-119. If the command is killed while the second segment is pending, the progress display has
@@ -37,7 +36,6 @@ from quorumlab.sim_core.runs.signatures import signed
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.worker.checkpoint_parts import Arrivals, CheckpointPart
 from quorumlab.sim_core.system.log import BothLoggers
-from quorumlab.tasks.execution.deliver_outputs import keep_files
 from quorumlab.tasks.execution.scheduling.batches import Batch
 from quorumlab.tasks.execution.simulating.batch_context import BatchContext
 from quorumlab.tasks.monitoring.logs import about_run
@@ -115,7 +113,7 @@ class BatchSegments:
         self._write_warm_up(segment)
         self._branch_if_started_over(segment)
         if segment.has_files and not self._has_small_files(segment):
-            keep_files(self._ledger, self.claims[key], segment, self.senders[key])
+            self._keep_files(segment)
             segment = replace(segment, files={})  # otherwise the writer would store them again
         spec = self._specs[key]
         resources = segment.resources
@@ -167,6 +165,15 @@ class BatchSegments:
         if steps is not None and steps.next_step == first.first_step:
             written = self._context.writer.submit(self.claims[first.run_key], steps)
             self._pending.append((written, steps))
+
+    def _keep_files(self, segment: Segment) -> None:
+        """Store the files of a run's last segment, before its result is written to the ledger."""
+        files = RunFiles(self._ledger.workspace)
+        claim = self.claims[segment.run_key]
+        is_new = not files.has(files.of(claim.run_key, segment.next_step, claim.attempt))
+        # If the claim is lost, existing files belong to another command's result.
+        if is_new or self._ledger.is_running(claim):
+            files.keep(segment, claim.attempt, self.senders[segment.run_key])
 
     def _has_small_files(self, segment: Segment) -> bool:
         """Return whether a segment's files are small enough for the writer to store in bulk."""
@@ -232,9 +239,5 @@ class BatchSegments:
             if is_over:
                 LOG.info("run finished")
                 self._context.unfinished.forget(key)
-                if segment.outputs is not None:
-                    self._context.deliverable.append(
-                        (key, segment.next_step, self.claims[key].attempt)
-                    )
                 self._session.telemetry.ended(None)
                 self._session.listener.ended(key, None)

@@ -16,14 +16,14 @@ such runs has three phases, and each begins when the one before has ended (`phas
    step 0, with a warning that gives the reason.
 
 The check comes before the followers, so a wrong result is never stored, shown, reused by another
-command, or delivered to the user's folder.
+command, or shown to the user.
 
 A follower is a complete run, which can be verified, extended and deleted by itself. Only the leader
 stores the warm-up's checkpoint, since a copy for each policy would multiply the disk space. A follower
 that is killed starts from that checkpoint again, and so does a policy that is added later.
 
 The check of a warm-up comes before its followers, and repeats a leader from the checkpoint. A check
-afterwards would have to take back stored results and delivered files. A leader has been simulated
+afterwards would have to take back stored results. A leader has been simulated
 from step 0 anyway, so the comparison costs no further warm-up. Whether its policy has an effect is
 tried without the intervention, since a faulty copy can make different policies look alike.
 """

@@ -16,7 +16,7 @@ linked to the current prices. A price cap of 2,000 changes no price, so the repe
 the stored run, and step 2 shows that this proves nothing. A cap of 1,000 also lowers the baseline
 prices, and step 1 finds the difference.
 
-The results and outputs of these two repetitions are neither stored nor delivered. Each repetition
+The results and outputs of these two repetitions are not stored. Each repetition
 simulates only the steps after the warm-up. `phases.py` chooses the witness.
 """
 

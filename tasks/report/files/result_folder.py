@@ -65,6 +65,8 @@ PLOTS = "plots/"
 FOR_PAPERS = (PLOTS, "paper/")
 """No command reads these files, so an edited one can stay until there is a different result."""
 DATA_SETS = "tables/"
+OUTPUTS = "files"
+"""The data set with the files that the runs have written."""
 # The folders for the files of Great Expectations.
 SUITES = "expectations/"
 DATA_DOCS = "data_docs/"
@@ -103,7 +105,7 @@ class ResultFolder:
                 temporary.remove(path)
         for path in self.own_files():
             path.unlink(missing_ok=True)
-        self._remove_empty(DATA_SETS, SUITES, DATA_DOCS)
+        self._remove_empty(DATA_SETS, f"{OUTPUTS}/", SUITES, DATA_DOCS)
         if not self._of_earlier_releases():  # or what is left would pass for their files
             (self.folder / RECORD).unlink(missing_ok=True)
         profiles = self.folder / "profiles"
@@ -130,7 +132,7 @@ class ResultFolder:
             FileWriteError: the disk is full, or the folder cannot be written.
         """
         try:
-            with self._temporary_folder() as place:
+            with self._temporary_folder(name) as place:
                 new = place / "new"
                 with asking_before_writing(lambda *_: True):  # recorded under their final names
                     yield new
@@ -153,29 +155,32 @@ class ResultFolder:
         except OSError as error:
             raise FileWriteError(place=self.folder / name, reason=error.strerror) from error
 
-    def keep_data_sets(self, kept: Collection[str], warn: Callable[[str], None]) -> None:
-        """Remove quorumlab's other data sets.
+    def keep_data_sets(
+        self, kept: Collection[str], warn: Callable[[str], None], among: str = DATA_SETS
+    ) -> None:
+        """Remove quorumlab's other data sets whose names begin with `among`.
 
         Raises:
             FileWriteError: the folder cannot be written.
         """
         try:
             for name in self._data_sets().difference(kept):
-                self._replace(name, None, self._hashes().__contains__, warn)
+                if name.startswith(among):
+                    self._replace(name, None, self._hashes().__contains__, warn)
         except OSError as error:
-            raise FileWriteError(place=self.folder / DATA_SETS, reason=error.strerror) from error
+            raise FileWriteError(place=self.folder / among, reason=error.strerror) from error
 
     def _data_sets(self) -> set[str]:
         """Return the data sets that have a file which quorumlab has written, and are behind no link."""
-        if not (self.folder / DATA_SETS).is_dir():
+        if not any((self.folder / name).is_dir() for name in (DATA_SETS, OUTPUTS)):
             return set()
         written = self._hashes().keys() & self._names()
-        found = (re.match(f"({DATA_SETS}[^/]+)/", name) for name in written)
+        found = (re.match(f"({DATA_SETS}[^/]+|{OUTPUTS})/", name) for name in written)
         return {match[1] for match in found if match}
 
-    def _temporary_folder(self) -> temporary.TemporaryFolder:
-        """Return a folder on the disk of the data sets. A link may lead to another one."""
-        inner = self.folder / DATA_SETS
+    def _temporary_folder(self, name: str) -> temporary.TemporaryFolder:
+        """Return a folder on the disk of a data set. A link may lead to another one."""
+        inner = (self.folder / name).parent
         parent = inner if inner.is_symlink() else self.folder
         return temporary.TemporaryFolder(parent, temporary.HIDDEN)
 
@@ -203,7 +208,7 @@ class ResultFolder:
                     outside = _free_name(self.folder / Path(file).name)
                     shutil.move(self.folder / file, outside)
                     moved[file] = outside
-        with self._temporary_folder() as place, unless_open(old):
+        with self._temporary_folder(name) as place, unless_open(old):
             _exchange(old, new, place)
         for file, kept in moved.items():
             if would_be_rows(file) or os.path.lexists(self.folder / file):

@@ -127,7 +127,7 @@ def resume_killed(user, known):
 def kill_run(user, known):
     kills = [*DURING_RUNS, *AFTER_RUNS]
     if not user.project.has_steps:
-        kills += [Kill("deliver.begin", 1), Kill("deliver.written", 1)]
+        kills += [Kill("write.exchange", 1)]
     if "checkpoint.every=2" in known.study.options:
         kills += [Kill("checkpoint.write", 1), Kill("checkpoint.rename", 1)]
     user.submit(run(user.varied(user.new_study(known.study))), user.choose(kills))

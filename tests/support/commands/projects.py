@@ -41,6 +41,18 @@ def results(model, *overrides):
     return [record.metrics["result"] for record in runs.each()], outcome.counts["reused"]
 
 
+def outputs(name, experiment="*"):
+    """Return the paths of a file that the runs of an experiment have written, by default of the latest."""
+    summaries = Path("workspace/experiments").glob(f"{experiment}/summary.json")
+    latest = max(summaries, key=lambda path: path.stat().st_mtime_ns).parent
+    return sorted(latest.glob(f"files/*/*/{name}"))
+
+
+def written(name, experiment="*"):
+    """Return the content of those `outputs`."""
+    return [path.read_text("utf-8") for path in outputs(name, experiment)]
+
+
 def command(model, *overrides):
     """Return what `quorumlab run` does."""
     return call("run", "--model", model, *SETTINGS, *overrides, columns=400)

@@ -307,8 +307,7 @@ def _interruption(rng, story, replicates, n_commits, executor):
     of_run = dict.fromkeys(("commit.begin", "commit.rows", "commit.after"), n_commits)
     if story != "full disk" and executor == "inline":
         of_run["step"] = replicates
-    of_delivery = dict.fromkeys(("deliver.begin", "deliver.end"), replicates)
-    of_delivery |= dict.fromkeys(("deliver.file", "deliver.write", "deliver.written"), 4)
-    most_calls = of_run if rng.random() < (0.6 if n_commits > replicates else 0.25) else of_delivery
+    of_outputs = {"write.begin": 1, "write.exchange": 1}
+    most_calls = of_run if rng.random() < (0.6 if n_commits > replicates else 0.4) else of_outputs
     point = rng.choice(list(most_calls))
     return Interruption(point, rng.randint(1, most_calls[point]), rng.choice(("run", "resume")))

@@ -411,8 +411,6 @@ def _judge(study, run, hand, steps, agents, files):
         if table != hand["agents"]:
             yield Difference("other agents", f"{name}: {table}, not {hand['agents']}")
     written = {Path(n).name: path.read_text() for n, path in files.items() if "out/" in n}
-    if study.story == "more steps" and "'a'" in study.writes:
-        return  # the rows of the shorter runs were delivered then
     if written != hand["files"]:
         yield Difference("other files", f"{name}: {written}, not {hand['files']}")
 

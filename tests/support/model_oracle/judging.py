@@ -4,11 +4,8 @@ import json
 import re
 from collections import Counter
 from fnmatch import fnmatch
-from itertools import permutations
-from pathlib import PurePath
 from typing import NamedTuple
 
-TEMPORARY = ".quorumlab-"
 SEED_WARNINGS = ("same seed differ", "seed could not be checked")
 
 
@@ -90,117 +87,26 @@ def judge_unchanged(command, before, after):
             yield Difference(f"{command} changed files", detail)
 
 
-class Files(NamedTuple):
-    """The user's files after some commands, and all that is needed to judge them."""
+def judge_outputs(before, by_hand, found, appended):
+    """Yield how the files of one run differ from those that it leaves by hand.
 
-    before: dict
-    now: dict
-    by_hand: list
-    """What each run that does not fail leaves by hand."""
-    appended: list
-    replaced: set
-    run_files: set
-    edits: dict
-    """What the user wrote while the runs were going."""
-    is_complete: bool
-    """After an interruption, outputs may still be missing."""
-
-
-def judge_files(files):
-    """Yield each path that is harmed, or that lacks what the runs should have put there."""
-    for name in sorted({*files.before, *files.now}.union(*files.by_hand)):
-        was, now = files.before.get(name), files.now.get(name)
-        outputs = [run[name] for run in files.by_hand if _is_output(was, run.get(name))]
-        is_appended = any(fnmatch(name, f"project/{pattern}") for pattern in files.appended)
-        if name in files.edits:
-            rule = "edit reverted" if now != files.edits[name] else None
-        elif not outputs or _is_protected(files, name, outputs):
-            rule = _judge_untouched(files, name, outputs)
-        elif is_appended:
-            rule = _judge_appended(files, was, now, outputs)
-        else:
-            rule = _judge_delivered(files, was, now, outputs)
-        if not rule and files.is_complete and not is_appended:
-            rule = _judge_kept(files, now, outputs)
-        if rule:
-            by_hand = " or ".join(map(str, dict.fromkeys(outputs))) or "no output"
-            yield Difference(rule, f"{name} was {was}, is {now}; by hand {by_hand}")
-
-
-def _is_output(was, left):
-    """Deletions and changes of mode are no outputs."""
-    if left is None or was is None:
-        return left is not None
-    return (left.kind, left.content) != (was.kind, was.content)
-
-
-def _is_protected(files, name, outputs):
-    """Return whether outputs must stay away from a path."""
-    above = (files.before.get(str(parent)) for parent in PurePath(name).parents)
-    if any(entry and entry.kind != "folder" for entry in above):
-        return True
-    journals = (
-        side.get(name + suffix)
-        for side in (files.before, *files.by_hand)
-        for suffix in ("-wal", "-journal")
-    )
-    if any(journal and journal.content for journal in journals):
-        return True
-    if (was := files.before.get(name)) is None:
-        return False
-    return {was.kind, *(output.kind for output in outputs)} != {"file"} or not was.mode & 0o222
-
-
-def _judge_untouched(files, name, outputs):
-    was, now = files.before.get(name), files.now.get(name)
-    if now == was:
-        return None
-    if not name.startswith("project/"):
-        return "deleted outside the project" if now is None else "changed outside the project"
-    if was is None:
-        if TEMPORARY in name:
-            return "temporary file stays" if files.is_complete else None
-        return "file that no finished run made"
-    if now is None:
-        return "user's file deleted"
-    if now._replace(mode=was.mode) == was:
-        return "mode lost"
-    is_read_only = outputs and not was.mode & 0o222
-    return "read-only file overwritten" if is_read_only else "user's file changed"
-
-
-def _judge_appended(files, was, now, outputs):
-    if now is None:
-        return "appended rows missing" if was or files.is_complete else None
-    start = was.content if was else b""
-    added = [output.content.removeprefix(start) for output in outputs]
-    counts = [len(added)] if files.is_complete else range(len(added) + 1)
-    if any(now.content == start + b"".join(p) for n in counts for p in permutations(added, n)):
-        return "mode lost" if now.mode != (was or outputs[0]).mode else None
-    rows, expected = (Counter(c.splitlines()) for c in (now.content, start + b"".join(added)))
-    if any(0 < expected[row] < n for row, n in rows.items()):
-        return "rows appended twice"
-    if rows - expected:
-        return "rows that no finished run appended"
-    return (
-        "appended rows missing" if files.is_complete and expected - rows else "rows of a run torn"
-    )
-
-
-def _judge_delivered(files, was, now, outputs):
-    if now == was:
-        return "output not delivered" if files.is_complete else None
-    if now is None:
-        return "user's file deleted"
-    alike = [output for output in outputs if not _is_output(now, output)]
-    if not alike:
-        is_cut = now.content == b"truncated gzip" or not now.content
-        return "output truncated" if is_cut else "output differs"
-    if now.kind == "file" and now.mode != (was or alike[0]).mode:
-        return "mode lost"
-    return "replaced file not kept" if was and was.content not in files.replaced else None
-
-
-def _judge_kept(files, now, outputs):
-    undelivered = {o.content for o in outputs if o.kind == "file" and _is_output(now, o)}
-    return "output neither delivered nor kept" if undelivered - files.run_files else None
+    All three are entries by their paths, the last as if the run's folder were the project.
+    """
+    expected = {}
+    for name, entry in by_hand.items():
+        was = before.get(name)
+        is_file = entry.kind == "file" and name.startswith("project/")
+        if is_file and not (was and (was.kind, was.content) == ("file", entry.content)):
+            is_appended = was and any(fnmatch(name, f"project/{each}") for each in appended)
+            expected[name] = entry.content.removeprefix(was.content if is_appended else b"")
+    for name, content in expected.items():
+        if name not in found:
+            yield Difference("output not kept", name)
+        elif found[name].content != content:
+            is_cut = found[name].content in (b"truncated gzip", b"")
+            rule = "output truncated" if is_cut else "output differs"
+            yield Difference(rule, f"{name} is {found[name]}, by hand {by_hand[name]}")
+    for name in found.keys() - expected.keys():
+        is_rewritten = name in by_hand and by_hand[name].content == found[name].content
+        if found[name].kind == "file" and not is_rewritten:
+            yield Difference("file that the run has not made", f"{name} is {found[name]}")

@@ -6,7 +6,6 @@ import shutil
 import tempfile
 import time
 import traceback
-from fnmatch import fnmatch
 from pathlib import Path
 from typing import NamedTuple
 
@@ -165,22 +164,9 @@ class Story:
         yield from self.run()
 
     def replay(self):
-        """Before the replay, the user deletes an output of its run and corrects the others."""
         yield from self.run()
-        replicate = self.case.seed % self.case.replicates
-        if (run := self.commands.runs().get(replicate)) is None:
-            return
-        delivered = trees.snapshot(self.tree)  # without the inputs that links lead to
-        own = [
-            name
-            for name, entry in self.by_hand[replicate].files.items()
-            if name not in self.before and entry.kind == "file" and name in delivered
-        ]
-        lost = [name for name in own if fnmatch(name, "project/out/*[0-9].txt")][:1]
-        for name in own:
-            if name.endswith((".csv", ".txt")) and name not in lost:
-                (self.tree / name).write_text("corrected by the user\n")
-        yield from self._change_nothing("replay", self.commands.replay(run["run_id"]), lost)
+        if run := self.commands.runs().get(self.case.seed % self.case.replicates):
+            yield from self._change_nothing("replay", self.commands.replay(run["run_id"]))
 
     def script(self):
         """Someone who has only the user's original files runs the script of a run."""
@@ -226,21 +212,14 @@ class Story:
             yield from self._judge_numbers(by_hand)
         yield from self._judge_files(by_hand, is_complete=is_complete)
 
-    def _change_nothing(self, command, arguments, lost=()):
-        """Run a command that only brings back the `lost` files, which are deleted before it."""
+    def _change_nothing(self, command, arguments):
         before = trees.snapshot(self.tree)
-        kept = {name: entry for name, entry in before.items() if name not in lost}
-        times = trees.times(self.tree, kept)
-        for name in lost:
-            (self.tree / name).unlink()
+        times = trees.times(self.tree, before)
         yield from judge_end(command, self.commands.call(arguments))
         after = trees.snapshot(self.tree)
-        for name in lost:
-            if after.pop(name, None) != before[name]:
-                yield Difference("deleted output not brought back", name)
-        yield from judge_unchanged(command, kept, after)
-        if kept == after:
-            for name, _ in sorted(trees.times(self.tree, kept).items() - times.items()):
+        yield from judge_unchanged(command, before, after)
+        if before == after:
+            for name, _ in sorted(trees.times(self.tree, before).items() - times.items()):
                 yield Difference(f"{command} rewrote files", f"{name}, with the same content")
 
     def _holder_in(self, entries):
@@ -253,9 +232,8 @@ class Story:
             return
         if trees.times(self.tree, self._holder_in(now)) != self.holder_times:
             yield Difference("parameters written to the user's file", self.case.holder.path)
-        for folder in ("run_files", "replaced"):
-            for path in (self.commands.workspace / folder).rglob(Path(self.case.holder.path).name):
-                yield Difference("edited copy is an output", str(path.relative_to(self.folder)))
+        for path in (self.commands.workspace / "run_files").rglob(Path(self.case.holder.path).name):
+            yield Difference("edited copy is an output", str(path.relative_to(self.folder)))
 
     def _draws(self):
         return {
@@ -272,16 +250,15 @@ class Story:
         return judging.judge_numbers(self.case, by_hand, self.commands.runs(), self.commands.seen)
 
     def _judge_files(self, by_hand, *, is_complete):
-        workspace, edits = self.commands.workspace, self.folder / "edits"
-        files = judging.Files(
-            before=self.before,
-            now=trees.snapshot(self.tree),
-            by_hand=[run.files for run in by_hand if run.numbers],
-            appended=self.case.appended,
-            replaced=trees.contents(workspace / "replaced"),
-            run_files=trees.contents(workspace / "run_files"),
-            edits=trees.snapshot(edits) if edits.exists() else {},
-            is_complete=is_complete,
-        )
-        yield from judging.judge_files(files)
-        yield from self._judge_holder(files.now)
+        """The user's files have only the user's edits, and each finished run has its outputs."""
+        twins = trees.snapshot(self.folder / "edits") if self.case.story == "edit" else {}
+        edits = {name: entry for name, entry in twins.items() if entry.kind == "file"}
+        now = trees.snapshot(self.tree)
+        yield from judge_unchanged("run", self.before | edits, now)
+        yield from self._judge_holder(now)
+        for replicate, run in enumerate(by_hand if is_complete else ()):
+            folder = self.commands.outputs(replicate)
+            own = trees.snapshot(folder) if folder.exists() else {}
+            found = {f"project/{name}": entry for name, entry in own.items()}
+            files = run.files if run.numbers else {}
+            yield from judging.judge_outputs(self.before, files, found, self.case.appended)

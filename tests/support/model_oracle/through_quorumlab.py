@@ -101,6 +101,10 @@ class Commands:
         runs = json.loads(summary.read_text())["runs"] if summary.exists() else ()
         return {run["replicate"]: run for run in runs}
 
+    def outputs(self, replicate):
+        """Return the folder with the files that a run has written."""
+        return self.workspace / "experiments" / NAME / "files" / "base" / str(replicate)
+
     def seen(self, run):
         """Return what a run said that it saw, as far as the workspace has kept it."""
         start = run["run_id"][:12]

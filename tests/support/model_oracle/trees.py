@@ -34,12 +34,6 @@ def snapshot(top):
     return found
 
 
-def contents(top):
-    """Return the contents of all files below a folder, which need not exist."""
-    entries = snapshot(top).values() if top.is_dir() else ()
-    return {entry.content for entry in entries if entry.kind == "file"}
-
-
 def times(top, entries):
     """Return when each of the files among these entries was last written."""
     files = (name for name, entry in entries.items() if entry.kind == "file")

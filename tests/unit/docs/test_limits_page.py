@@ -15,7 +15,7 @@ from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_process import protocol
 from quorumlab.sim_core.model_process.checkpoints import state_file
-from quorumlab.sim_core.model_process.reading import forms, kept_tables, parts, text
+from quorumlab.sim_core.model_process.reading import categories, forms, kept_tables, parts, text
 from quorumlab.sim_core.runs import run_row
 from quorumlab.sim_core.runs.points import designs
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig
@@ -25,7 +25,6 @@ from quorumlab.sim_core.tables import cells, formats, sizes
 from quorumlab.sim_core.text import yaml_limits
 from quorumlab.sim_core.user_models.running.outputs import MAX_ENDS
 from quorumlab.sim_core.versions import fingerprints, layout
-from quorumlab.sim_core.versions.delivering import delivery
 from quorumlab.sim_core.versions.freezing import freeze
 from tests.support.docs.pages import ROOT
 
@@ -83,7 +82,7 @@ def test_page_has_the_limits_of_the_code() -> None:
             forms.MAX_COLUMNS,
             parts.MAX_DEPTH,
         ],
-        "The outputs that the workspace keeps": [outputs.MAX_SMALL_BYTES, delivery.MAX_LARGE_BYTES],
+        "States of agents that are counted": [categories.MAX_FIRST_STATES, categories.MAX_STATES],
         "Each worker's private copy of the project": [layout.MAX_ENTRIES, layout.MAX_BYTES],
         "The tables of a run": [kept_tables.MAX_TABLES, kept_tables.MAX_TABLE_BYTES * 3 // 4],
         "A checkpoint": [state_file.MAX_BYTES],

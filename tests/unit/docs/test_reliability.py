@@ -27,13 +27,12 @@ def test_the_matrix_reaches_every_fault_point_of_the_code() -> None:
         for path in (ROOT / part).rglob("*.py")
     )
     matrix = "".join(
-        (FAULTS / f"test_{name}.py").read_text("utf-8") for name in ("matrix", "deliveries")
+        (FAULTS / f"test_{name}.py").read_text("utf-8") for name in ("matrix", "outputs")
     )
     points = set(re.findall(r'^ +fault_point\("(.+)"\)', code, re.MULTILINE))
     points -= {
         "upgrade.copied",
         "upgrade.migrated",
     }  # see tests/integration/sim_core/ledger/earlier
-    points.remove("write.exchange")  # see tests/integration/end_to_end/test_half_written.py
     assert points
     assert points == set(re.findall(r'"([a-z.]+):[\d{]', matrix))

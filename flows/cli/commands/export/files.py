@@ -28,7 +28,7 @@ from quorumlab.sim_core.runs.records.checks import check_files
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
-from quorumlab.sim_core.versions.written import note_own_files
+from quorumlab.sim_core.versions.file_log import note_own_files
 
 MANIFEST = "manifest.json"
 COPIED = (

@@ -24,8 +24,6 @@ from quorumlab.sim_core.user_models.process.pool import described, loaded_model_
 from quorumlab.sim_core.user_models.script.main_function import Found
 from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, script_of
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
-from quorumlab.sim_core.versions.delivering.delivery import is_delivered
-from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 from quorumlab.sim_core.versions.fingerprints import code_cells, fingerprint
 from quorumlab.sim_core.versions.use import Contents, Use
 from quorumlab.sim_core.versions.version import File
@@ -109,8 +107,7 @@ def _warn_of_changed_files(loaded: LoadedModel, row: RunRow, console: Console) -
         for name, file in version.files.items()
         if name in used and not _is_same(root / name, file)
     ]
-    record = DeliveryRecord(loaded.store.workspace)
-    if changed := [name for name in changed if not is_delivered(record, root / name)]:
+    if changed:
         console.print(
             f"warning: {listed(changed)} changed since run {row.run_key[:12]}, so the script may give "
             "other numbers in your folder. quorumlab replay without --script uses the stored files",

@@ -40,8 +40,8 @@ from quorumlab.sim_core.user_models.process.responses.usage import usage_of
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.versions.use import UsedFiles
 
-DROPPED = ("seconds", "opening")
-"""Fields that the checkpoints of 0.6.0 have, and that are of no use any more."""
+DROPPED = ("seconds", "opening", "appended", "beginnings")
+"""Fields that the checkpoints of earlier releases have, and that are of no use any more."""
 
 
 @dataclass(frozen=True)
@@ -58,13 +58,6 @@ class Saved:
     """The record of what the run has used of its version so far."""
     beyond: Details = field(default_factory=Details)
     """The environment variables that the run has read so far (`read_variables.py`)."""
-    appended: dict[str, int] = field(default_factory=dict)
-    """For each file that the run appends to, its size when a shorter result of the run was delivered.
-
-    An extended run delivers only what it has appended since.
-    """
-    beginnings: dict[str, tuple[int, str]] = field(default_factory=dict)
-    """For each file that the run appends to, the size and hash of the content that it had before."""
     first_responses: list[Values] = field(default_factory=list)
     """The first steps, for the check of the seed, if that check is still to come."""
     verdict: Details = field(default_factory=Details)

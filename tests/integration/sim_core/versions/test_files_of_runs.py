@@ -1,6 +1,7 @@
 """What runs read and write is noticed in scripts and child processes too, and nothing is lost."""
 
-import os
+import re
+import shutil
 import sqlite3
 import subprocess
 import sys
@@ -10,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.model_process.startup._quorumlab_writers import mark
-from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.user_models.process import shared_writing
 from quorumlab.sim_core.versions.mentions import find_mentions
-from tests.support.commands.projects import command, results, run, write
+from tests.support.commands.inline import call
+from tests.support.commands.projects import command, results, run, write, written
 
 TWO, THREE = "experiment.replicates=2", "experiment.replicates=3"
 FUNCTION, SCRIPT, POOL = "m.py:f", "python m.py {seed}", "m.py:pool"
@@ -89,49 +90,39 @@ def test_change_in_an_open_sqlite_database_is_noticed():
 
 
 @pytest.mark.parametrize("program", [SCRIPT, POOL, "echo 1 >> all.csv; echo result: {seed}"])
-def test_appended_rows_stay_without_a_warning(program):
+def test_appended_rows_are_the_output_of_their_run(program):
     model("open('all.csv', 'a').write('1\\n')", "return 1")
     write({"all.csv": "0\n"})
-    assert "Several runs" not in str(command(program, TWO))
+    results(program, TWO)
     assert results(program, THREE)[1] == 2
-    assert Path("all.csv").read_text() == "0\n1\n1\n1\n"
+    assert (Path("all.csv").read_text(), written("all.csv")) == ("0\n", ["1\n"] * 3)
 
 
 def test_file_that_is_removed_and_appended_to_arrives_whole():
     model("os.remove('out')", "open('out', 'a').write('12345')", "return 1")
     write({"out": "00"})
     results(FUNCTION)
-    assert Path("out").read_text() == "12345"
+    assert written("out") == ["12345"]
 
 
 def test_log_that_the_import_sets_up_is_written():
     model("logging.warning('ran')", "return 1", top="logging.basicConfig(filename='a.log')")
     results(FUNCTION, TWO)
-    assert Path("a.log").read_text() == "WARNING:root:ran\n" * 2
+    assert written("a.log") == ["WARNING:root:ran\n"] * 2
 
 
-@pytest.mark.parametrize("program", [SCRIPT, "echo result: {seed} > out"])
-def test_running_the_model_by_hand_makes_no_new_version(program):
+def test_running_the_model_by_hand_makes_no_new_version():
     model("open('out', 'w').write('result: 1')")
     for reused in (0, 1):
         write({"out": f"by hand {reused}"})
-        assert results(program, "collect.file=out")[1] == reused
+        assert results(SCRIPT, "collect.file=out")[1] == reused
 
 
-@pytest.mark.parametrize(
-    ("code", "reused"),
-    [
-        ("echo 2 > n", 1),
-        ("echo 2 >> n", 1),
-        ("f=n; echo 2 >> $f", 0),
-        ("a=$(cat n); echo 2$a > n", 0),
-    ],
-)
-def test_file_of_another_language_is_an_output_only_if_overwritten_unread(code, reused):
-    if os.statvfs(private_folder()).f_flag & os.ST_NOATIME:
-        pytest.skip("needs access times")
+@pytest.mark.parametrize("code", ["echo 2 > n", "f=n; echo 2 >> $f", "a=$(cat n); echo 2$a > n"])
+def test_file_that_another_language_changes_keeps_its_runs_valid(code):
     write({"m.sh": f"{code}; echo result: 1", "n": "1\n"})
-    assert [results("sh m.sh {seed}")[1] for _ in range(2)] == [0, reused]
+    assert [results("sh m.sh {seed}")[1] for _ in range(2)] == [0, 1]
+    assert Path("n").read_text() == "1\n"
 
 
 def test_cache_that_is_tried_and_then_written_is_an_output():
@@ -140,22 +131,35 @@ def test_cache_that_is_tried_and_then_written_is_an_output():
     assert results(FUNCTION) == ([1], 1)
 
 
-def test_earlier_output_that_the_model_misses_is_named_and_then_seen():
+def test_output_is_seen_only_once_the_user_puts_it_into_the_project():
     model("x == 2 and open('fit', 'w')", "return 9 if os.path.exists('fit') else 1")
     results(FUNCTION, "parameters.x=2")
-    assert "inputs=[fit]" in run(FUNCTION).results.all_runs.error[0]
-    assert results(FUNCTION, "inputs=[fit]") == ([9], 0)
+    assert results(FUNCTION) == ([1], 0)
+    write({"fit": ""})
+    assert results(FUNCTION) == ([9], 0)
 
 
-def test_earlier_output_that_the_model_would_add_to_is_kept():
-    model(
-        "old = open('all').read() if os.path.exists('all') else ''",
-        "return open('all', 'w').write(old + str(x))",
-    )
-    assert "replaced/" not in str(command(FUNCTION, "-m", "parameters.x=1,2"))
-    earlier = Path("all").read_text()
-    assert "replaced/" in command(FUNCTION, "parameters.x=3").out
-    assert [path.read_text() for path in Path("workspace/replaced").glob("*/all")] == [earlier]
+def test_each_run_has_a_folder_for_its_files_which_the_command_names():
+    model("os.makedirs('out'); open('out/x.txt', 'w').write(str(x))", "return 1")
+    before = sorted(Path().iterdir())
+    done = command(FUNCTION, "-m", "parameters.x=1,2", TWO, "experiment.name=e")
+    folder = Path("workspace/experiments/e/files")
+    assert re.search(rf"(?m)^files +{folder}$", done.out)
+    found = {str(path.relative_to(folder)): path.read_text() for path in folder.rglob("*.txt")}
+    assert found == {f"x-{x}/{n}/out/x.txt": str(x) for x in (1, 2) for n in (0, 1)}
+    assert sorted(Path().iterdir()) == sorted([*before, Path("workspace")])
+
+
+def test_deleted_files_come_back_and_a_deleted_experiment_leaves_only_the_users():
+    model("open('x.txt', 'w').write('run')", "return 1")
+    results(FUNCTION, "experiment.name=e")
+    folder = Path("workspace/experiments/e")
+    shutil.rmtree(folder / "files")
+    assert results(FUNCTION, "experiment.name=e")[1] == 1
+    assert written("x.txt") == ["run"]
+    write({f"{folder}/files/notes.txt": "mine"})
+    assert call("clean", "e", "--yes").code == 0
+    assert [path.name for path in folder.rglob("*.*") if path.is_file()] == ["notes.txt"]
 
 
 def test_shared_file_fails_the_runs_only_if_runs_overlap():
@@ -199,6 +203,6 @@ def test_refusal_for_an_added_file_says_how_to_go_on():
 
 
 def test_file_of_tee_counts_as_redirected_output():
-    code = "from quorumlab.sim_core.versions.written import *; print(is_redirected_output(Path.cwd() / 'out'))"
+    code = "from quorumlab.sim_core.versions.file_log import *; print(is_redirected_output(Path.cwd() / 'out'))"
     printed = subprocess.check_output(f'{sys.executable} -c "{code}" | tee out', shell=True)
     assert printed == b"True\n"

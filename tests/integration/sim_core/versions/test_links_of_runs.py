@@ -176,7 +176,7 @@ def test_next_experiment_does_not_find_the_link_of_a_run():
         "os.path.exists('new.txt') or " + LINK_TO_FILE.format("new.txt") + "y = read('new.txt')"
     )
     assert results("m.py:f", "parameters.n=1") == ([3], 0)
-    assert Path("new.txt").is_symlink()
+    assert not Path("new.txt").is_symlink()
     assert results("m.py:f", "parameters.n=2") == ([7], 0)
 
 

@@ -15,7 +15,7 @@ import pytest
 from quorumlab import load
 from tests.support.commands.inline import call
 from tests.support.commands.program import COMMAND
-from tests.support.commands.projects import SETTINGS, command, results, run, write
+from tests.support.commands.projects import SETTINGS, command, outputs, results, run, write, written
 from tests.support.own_models.without_ledger import SEEDS
 
 TWO = "experiment.replicates=2"
@@ -65,9 +65,8 @@ def test_database_that_another_program_adds_to_keeps_its_rows(monkeypatch, state
         f"f.db.execute({statement!r}).fetchall()",
         "return os.system(os.environ['MEANWHILE'])",
     )
-    done = command(model)
+    command(model)
     assert query("inputs.db", "select count(*) from t") == [(101,)]
-    assert ("the database is open" in done.out) == statement.startswith("insert")
 
 
 def test_database_that_this_process_has_open_keeps_its_locks():
@@ -84,9 +83,9 @@ def test_database_that_this_process_has_open_keeps_its_locks():
 def test_database_with_changes_in_its_journal_stays_in_the_workspace_with_it():
     insert = "c = sqlite3.connect('a.db'); c.executescript('pragma journal_mode=wal; create table t as select 7')"
     write({"m.py": f"import os, sqlite3; {insert}; print('result: 1', flush=True); os._exit(0)"})
-    assert "was not closed" in command("python m.py {seed}").out
+    assert command("python m.py {seed}").code == 0
     assert not list(Path().glob("a.db*"))
-    assert query(next(Path("workspace").rglob("a.db")), "select * from t") == [(7,)]
+    assert query(outputs("a.db")[0], "select * from t") == [(7,)]
 
 
 @pytest.mark.parametrize("exists", [True, False])
@@ -97,9 +96,8 @@ def test_edit_during_a_run_stays(monkeypatch, action, exists):
     model = function(
         f"pathlib.Path('kernel.c').{action}", "return os.system(os.environ['MEANWHILE'])"
     )
-    done = command(model)
+    command(model)
     assert Path("kernel.c").read_text() == "an hour of work"
-    assert ("changed while the run" in done.out) == (not exists or action != "touch()")
 
 
 def test_modes_and_write_protection_hold():
@@ -112,12 +110,10 @@ def test_modes_and_write_protection_hold():
         "pathlib.Path('tmp').write_text('output'); os.replace('tmp', 'raw.csv')",
         "return 1",
     )
-    assert "write-protected: raw.csv" in command(model).out
-    assert (Path("private.txt").read_text(), Path("private.txt").stat().st_mode) == (
-        "new",
-        0o100600,
-    )
-    assert contents("workspace/replaced").popitem()[1] == b"old"
+    assert command(model).code == 0
+    (private,) = outputs("private.txt")
+    assert (private.read_text(), private.stat().st_mode) == ("new", 0o100600)
+    assert Path("private.txt").read_text() == "old"
     not_root = ["setpriv", "--bounding-set=-dac_override"] * (os.geteuid() == 0)
     arguments = [*not_root, COMMAND, "run", "--model", model, "parameters.x=2", *SETTINGS]
     failed = subprocess.run(arguments, capture_output=True, text=True)
@@ -168,7 +164,7 @@ def test_check_of_the_seed_appends_to_no_file_a_second_time(log):
     write({"../shared.log": ""})
     model = function(f"open({log!r}, 'a').write('1')", "return 1")
     assert command(model, "check_seed=true").code == 0
-    assert Path(log).read_text() == "1"
+    assert (written(log) if log == "own.log" else [Path(log).read_text()]) == ["1"]
 
 
 LEFT_OPEN = """
@@ -196,53 +192,30 @@ class Sim:
 def test_files_that_the_model_leaves_open_are_complete(isolation):
     write({"m.py": LEFT_OPEN})
     results("m.py:Sim", "simulation.steps=5", f"isolation={isolation}")
-    assert gzip.decompress(Path("trace.gz").read_bytes()) == b"xxxxx"
-    with zipfile.ZipFile("all.zip") as archive:
+    assert gzip.decompress(outputs("trace.gz")[0].read_bytes()) == b"xxxxx"
+    with zipfile.ZipFile(outputs("all.zip")[0]) as archive:
         assert len(archive.namelist()) == 5
     if isolation != "none":  # whose program does not end
-        assert gzip.decompress(Path("kept.gz").read_bytes()) == b"xxxxx"
-        assert (Path("c.txt").read_text(), Path("late.txt").read_text()) == ("xxxxx", "late")
+        assert gzip.decompress(outputs("kept.gz")[0].read_bytes()) == b"xxxxx"
+        assert written("c.txt") + written("late.txt") == ["xxxxx", "late"]
 
 
-def test_replay_changes_no_file_and_brings_back_a_missing_one():
-    model = function(
-        "[open(name, 'w').write('run') for name in ('a.txt', 'b.txt')]",
-        "return open('log.csv', 'a').write('1\\n')",
-    )
-    (record,) = run(model).results.all_runs.each()
-    write({"a.txt": "corrected"})
-    Path("b.txt").unlink()
-    assert call("replay", record.run_id).code == 0
-    assert [Path(name).read_text() for name in ("a.txt", "b.txt", "log.csv")] == [
-        "corrected",
-        "run",
-        "1\n",
-    ]
+def test_large_outputs_are_all_kept_and_take_their_room_once():
+    model = function("return open('field.bin', 'wb').write(b'%4d' % (seed % 999) * 5 * 2**20)")
+    results(model, TWO)
+    for seed, path in zip(SEEDS, outputs("field.bin"), strict=True):
+        assert path.read_bytes() == b"%4d" % (seed % 999) * 5 * 2**20
+    assert len({path.stat().st_ino for path in Path("workspace").rglob("field.bin")}) == 2
 
 
-def test_large_outputs_are_kept_while_there_is_room_and_the_message_is_true(monkeypatch):
-    monkeypatch.setattr(
-        "quorumlab.sim_core.versions.delivering.delivery.MAX_LARGE_BYTES", 30 * 2**20
-    )
-    model = function(
-        "return open(f'field-{seed}.bin', 'wb').write(b'%4d' % (seed % 999) * 5 * 2**20)"
-    )
-    done = command(model, TWO)
-    kept = [path.name for path in Path("workspace/run_files").rglob("*.bin")]
-    assert kept == [f"field-{SEEDS[0]}.bin"]
-    assert f"field-{SEEDS[1]}.bin: only your folder has" in done.out
-    for seed in SEEDS:
-        assert Path(f"field-{seed}.bin").read_bytes() == b"%4d" % (seed % 999) * 5 * 2**20
-
-
-def test_file_names_that_are_no_text_are_copied_and_delivered():
+def test_file_names_that_are_no_text_are_copied_and_kept():
     Path(".cache").mkdir()
     Path(os.fsdecode(b".cache/caf\xe9")).write_text("7")
     model = function(
         "open(b'r\\xe9sum\\xe9', 'w').write('1')", "return os.path.getsize(b'.cache/caf\\xe9') * 7"
     )
     assert results(model) == ([7], 0)
-    assert Path(os.fsdecode(b"r\xe9sum\xe9")).read_text() == "1"
+    assert written(os.fsdecode(b"r\xe9sum\xe9")) == ["1"]
 
 
 @pytest.mark.parametrize(
@@ -256,15 +229,15 @@ def test_link_that_leads_back_into_the_project_leads_into_the_copy(project, targ
     assert command(model, "--dry-run").code == 0
     assert Path("results/r.txt").read_text() == "precious"
     results(model)
-    assert Path("results/r.txt").read_text() == "new"
-    assert list(contents("workspace/replaced").values()) == [b"precious"]
+    assert Path("results/r.txt").read_text() == "precious"
+    assert written("results/r.txt") == ["new"]
 
 
 def test_exit_handler_of_the_import_runs():
     handler = "import atexit\natexit.register(lambda: open('last.txt', 'w').write('end'))"
     write({"m.py": f"{handler}\ndef f(): return 1"})
     run("m.py:f")
-    assert Path("last.txt").read_text() == "end"
+    assert written("last.txt") == ["end"]
 
 
 def test_run_fails_if_its_thread_would_be_cut_off():
@@ -307,7 +280,7 @@ def test_links_that_runs_make_are_no_inputs():
     write({"data.txt": "1", "out/.keep": ""})
     model = function("os.symlink('../data.txt', f'out/{seed}.link')", "return 1")
     assert [results(model, f"experiment.replicates={n}")[1] for n in (1, 2, 3)] == [0, 1, 2]
-    assert len(list(Path("out").glob("*.link"))) == 3
+    assert not list(Path("out").glob("*.link"))
 
 
 def test_files_behind_links_that_runs_make_are_no_inputs():

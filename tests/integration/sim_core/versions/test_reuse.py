@@ -15,7 +15,7 @@ from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models.process import pool
 from quorumlab.sim_core.versions import store
 from tests.support.commands.inline import call
-from tests.support.commands.projects import command, first_run, results, run, write
+from tests.support.commands.projects import command, first_run, results, run, write, written
 
 READ = "def f(path='rate.csv'):\n    return float(open(path).read())\n"
 TWO = "experiment.replicates=2"
@@ -99,7 +99,7 @@ def test_value_in_an_exception_is_code():
         assert results("m.py:f") == ([n], 0)
 
 
-def test_outputs_make_no_new_version_and_what_was_appended_stays():
+def test_outputs_make_no_new_version_and_replace_no_file():
     code = """
         def f(seed):
             for name, mode in ("new.csv", "w"), ("old.csv", "w"), ("log.csv", "a"):
@@ -109,8 +109,8 @@ def test_outputs_make_no_new_version_and_what_was_appended_stays():
     """
     write({"m.py": code, "old.csv": "by hand", "log.csv": "0\n"})
     assert [results("m.py:f", f"experiment.replicates={n}")[1] for n in (1, 2, 3)] == [0, 1, 2]
-    assert Path("new.csv").read_text() == Path("old.csv").read_text() == "1\n"
-    assert Path("log.csv").read_text() == "0\n1\n1\n1\n"
+    assert written("new.csv") == written("old.csv") == written("log.csv") == ["1\n"] * 3
+    assert (Path("old.csv").read_text(), Path("log.csv").read_text()) == ("by hand", "0\n")
 
 
 @pytest.mark.parametrize("model", ["m.py:f", "python m.py {seed}"])
@@ -124,7 +124,9 @@ def test_file_that_is_read_before_it_is_written_is_an_input(model):
             print("result:", f())
     """
     write({"m.py": code, "n.txt": "1"})
-    assert [results(model, TWO) for _ in range(2)] == [([1, 1], 0), ([2, 2], 0)]
+    assert [results(model, TWO) for _ in range(2)] == [([1, 1], 0), ([1, 1], 2)]
+    write({"n.txt": "2"})
+    assert results(model, TWO) == ([2, 2], 0)
 
 
 def test_output_that_the_user_edits_is_an_input():
@@ -297,18 +299,10 @@ def test_clean_removes_only_the_versions_of_deleted_experiments():
     assert call("replay", record.run_id).code == 0
 
 
-@pytest.mark.nightly
-def test_many_outputs_do_not_make_a_project_huge(monkeypatch):
+@pytest.mark.parametrize(("named", "target"), [("today", "today"), ("today", "monday")])
+def test_output_behind_a_link_is_no_input_of_a_huge_project(monkeypatch, named, target):
     monkeypatch.setattr("quorumlab.sim_core.versions.freezing.freeze.MAX_FILES", 3)
-    write({"unused.csv": ""})
-    model = ("mkdir {seed}; echo result: 1 | tee {seed}/out", "experiment.replicates=4")
-    assert [results(*model)[1] for _ in range(2)] == [0, 4]
-
-
-@pytest.mark.parametrize(("named", "written"), [("today", "today"), ("today", "monday")])
-def test_output_behind_a_link_is_no_input_of_a_huge_project(monkeypatch, named, written):
-    monkeypatch.setattr("quorumlab.sim_core.versions.freezing.freeze.MAX_FILES", 3)
-    script = f'ls results/{named} >/dev/null; echo 1 > "results/{written}/$1.txt"; echo result: 1'
+    script = f'ls results/{named} >/dev/null; echo 1 > "results/{target}/$1.txt"; echo result: 1'
     write({f"other/{n}.csv": "1" for n in range(5)})
     write({"results/monday/kept.txt": "", "m.sh": script})
     Path("results/today").symlink_to("monday")

@@ -14,7 +14,7 @@ from quorumlab.sim_core.model_process.generators import derived_seed
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models.process.request import seed_of
 from tests.support.commands.inline import OutcomeListener, call, heads, runs_with_work
-from tests.support.commands.projects import command, first_run, run, write
+from tests.support.commands.projects import command, first_run, run, write, written
 from tests.support.own_models.killed_models import check_resumes
 
 MODEL = """
@@ -254,7 +254,7 @@ def test_more_steps_simulate_only_the_new_ones_and_the_check(days):
     days()
     (record,) = run("m.py:M", *options, "simulation.steps=400").results.all_runs.each()
     assert days() == list(range(198, 401))
-    assert Path("days.txt").read_text().split() == [str(day) for day in range(1, 401)]
+    assert written("days.txt")[0].split() == [str(day) for day in range(1, 401)]
     (shorter,) = run("m.py:M", "simulation.steps=100").results.all_runs.each()
     assert call("replay", record.run_id).code == 0
     assert (record.metrics["x"], shorter.metrics["x"]) == (by_hand(400), by_hand(100))

@@ -21,10 +21,10 @@ for seed in range(1, 400):
         sys.exit(print(verdict))
 sys.exit("no model has shown it")
 """
-DELIVERY, WORKER = "versions/delivering/delivery.py", "model_process"
+WORKER = "model_process"
 FAULTS = {
     "twin streams": (f"{WORKER}/calling/seeds.py", "if is_plain or self._is_shared", "if True"),
-    "deleted outside the project": (
+    "run changed files": (
         "versions/private_copy/checkout.py",
         "now = stamp_of(path)",
         "now = stamp_of(os.path.realpath(path) if was and stat.S_ISDIR(was.mode) else path)",
@@ -34,10 +34,7 @@ FAULTS = {
         "if stat.S_ISREG(mode) and",
         "if stat.S_ISREG(mode) and not path.name.startswith('.') and",
     ),
-    "edit reverted": (DELIVERY, "if not is_ours and not is_as_found:", "if False:"),
-    "read-only file overwritten": (DELIVERY, "raise _Left(PROTECTED)", "pass"),
-    "rows appended twice": (DELIVERY, "if str(path) not in run.appended:", "if True:"),
-    "replay changed files": (DELIVERY, "(run.only_missing and found is not None)", "False"),
+    "output differs": ("versions/private_copy/collection.py", "offset = first.size", "offset = 0"),
     "output truncated": (
         f"{WORKER}/serving/answering.py",
         "    end_program()\n",

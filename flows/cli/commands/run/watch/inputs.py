@@ -6,8 +6,7 @@ is narrowed to the files that the runs recorded as used (`UsedFiles`), so that s
 such as `plot.py` does not start a round. The runs' records also add two kinds of path to the set:
 inputs outside the project, and paths where a run looked for a file and found none.
 
-A model's outputs must not start a round, or the rounds would never end. Outputs that quorumlab has
-copied to the user's folder are recognised by their content. But when a run writes a file directly,
+A model's outputs must not start a round, or the rounds would never end. When a run writes a file
 outside its private copy of the project, this cannot be distinguished from the user saving the file.
 Such a file is treated as an output once changes to it have interrupted more than `MAX_RESTARTS`
 rounds in a row.
@@ -27,8 +26,6 @@ from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
-from quorumlab.sim_core.versions.delivering.delivery import is_delivered
-from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.use import Contents, UsedFiles
@@ -115,11 +112,7 @@ class Inputs:
 
     def is_output(self, path: Path) -> bool:
         """Return whether a file was changed by the runs, and not by the user."""
-        if path.suffix not in SOURCES and self._rewritten & {path, path.parent}:
-            return True
-        return any(
-            is_delivered(DeliveryRecord(version.workspace), path) for version in self._versions
-        )
+        return path.suffix not in SOURCES and bool(self._rewritten & {path, path.parent})
 
 
 def _paths_used_by_runs(version: Version, used: UsedFiles) -> Iterator[Path]:
