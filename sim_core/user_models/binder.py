@@ -35,7 +35,6 @@ from quorumlab.sim_core.user_models.binding.detect import (
 from quorumlab.sim_core.user_models.binding.hydra_app import check_composition, defaults_of_app
 from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
 from quorumlab.sim_core.user_models.binding.trials.first_steps import is_last_word
-from quorumlab.sim_core.user_models.binding.trials.formulas import expect_unambiguous
 from quorumlab.sim_core.user_models.binding.trials.intervention import (
     expect_fitting,
     expect_stepped,
@@ -43,7 +42,6 @@ from quorumlab.sim_core.user_models.binding.trials.intervention import (
 )
 from quorumlab.sim_core.user_models.binding.trials.memory import Trials
 from quorumlab.sim_core.user_models.binding.trials.reporters import expect_working
-from quorumlab.sim_core.user_models.binding.trials.rows import expect_identified_rows
 from quorumlab.sim_core.user_models.parameters.checks import expect_usable
 from quorumlab.sim_core.user_models.parameters.expected import expected_in
 from quorumlab.sim_core.user_models.parameters.fixed_seeds import expect_no_lines
@@ -154,8 +152,6 @@ class ExternalBinder(Binder):
         has_steps = values["simulation"]["steps"] not in (None, OPEN)
         found = detected(given, loaded, has_steps=has_steps, experiment=values, trials=self._trials)
         expect_stepped(found, loaded)
-        expect_unambiguous(found, loaded, values, self._trials)
-        expect_identified_rows(found, loaded, values, self._trials)
         return values | {
             **_findings(found, values),
             "stamp": STAMP,

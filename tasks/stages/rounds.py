@@ -23,7 +23,7 @@ from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import method_of, narrator_of, planner_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.results.outcomes.expressions import expect_named
-from quorumlab.sim_core.results.outcomes.formulas import uses_length
+from quorumlab.sim_core.results.outcomes.formulas import expect_unambiguous, uses_length
 from quorumlab.sim_core.results.outcomes.named import expect_outcomes
 from quorumlab.sim_core.results.series.stored_series import stored_series
 from quorumlab.sim_core.results.stored_runs import read_runs
@@ -33,6 +33,7 @@ from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.after_end import SECTION as AFTER_END
 from quorumlab.sim_core.settings.metric_settings import named_metrics
+from quorumlab.sim_core.settings.metrics.of_figures import operands_in
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import expect_known, similar_names
 from quorumlab.tasks.session import Session
@@ -69,6 +70,10 @@ def expect_no_misspelt_metric(session: Session) -> None:
             if not may_need_larger_runs(name, runs)
         ]
         expect_named(session.ledger, runs, suspicious, key)
+    for y in runs.meanings.figures:
+        expect_unambiguous(runs, operands_in(y), "figures")
+    for name, asked in session.config.named_thresholds.items():
+        expect_unambiguous(runs, operands_in(asked.y), f"thresholds.{name}")
     if session.config.named_thresholds:
         from quorumlab.sim_core.methods.thresholds.checks import expect_no_misspelt_result
 

@@ -202,6 +202,7 @@ class _Dispatcher:
             session.config.named_outcomes
             or session.config.row_columns
             or session.config.named_thresholds
+            or session.config.named_figures
         ) or any(named_metrics(session.config.model_dump(mode="json")).values())
 
     def execute(

@@ -152,7 +152,11 @@ def trial_of(number: int, label: str, row: Row, runs: Runs, aim: Aim, replicates
         values = finished.values(metric)
         if reason is None and not has_mean(values, metric, runs.meanings):
             reason = f"{metric} is undefined in {np.isnan(values).sum()} of {replicates} runs"
-            reason += "" if runs.meanings.skips_missing(metric) else f". {ways_to_a_mean(metric)}"
+            reason += (
+                ""
+                if runs.meanings.skips_missing(metric)
+                else f". {ways_to_a_mean(metric, runs.meanings)}"
+            )
         if reason is None and (n_infinite := np.isinf(values).sum()):
             reason = f"{metric} is infinite in {n_infinite} of {replicates} runs"
     if reason is not None:

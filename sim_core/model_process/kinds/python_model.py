@@ -286,13 +286,8 @@ class PythonModel:
                     del counters[model]
                 return
             if task == "short_run":
-                (last,) = deque(self._run(adapter, given, request), maxlen=1)
-                yield {
-                    "done": True,
-                    "found": dict.fromkeys(last["metrics"]),
-                    "records": last.get("records", {}),
-                    "shapes": last.get("shapes", {}),
-                }
+                deque(self._run(adapter, given, request), maxlen=0)
+                yield {"done": True}
                 return
             if task == "reporters":
                 yield {"done": True, "found": self._state_with_reporters(adapter, given, request)}

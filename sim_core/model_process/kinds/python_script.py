@@ -149,9 +149,6 @@ class PythonScript:
                 "results: collect.attributes=[VARIABLE,...] or collect.file=results.csv. To call one of "
                 "its functions or classes, use --model FILE.py:NAME"
             )
-        if request["task"] == "short_run":
-            yield report.done(metrics) | end | {"found": dict.fromkeys(metrics)}
-            return
         yield report.done(metrics) | end | {"source": source} | self.seeds.at_end()
 
     def _reporters(self, request: Request) -> Reporters:

@@ -51,6 +51,13 @@ def is_pandas_series(value: Any) -> bool:
     return hasattr(type(value), "iloc") and value.ndim == 1
 
 
+def has_coordinates(value: Any) -> bool:
+    """Return whether a value is an array of xarray with one dimension, which has an index."""
+    kind = type(value)
+    is_labelled = hasattr(kind, "to_series") and hasattr(kind, "coords")
+    return is_labelled and dimensions_of(value) == 1 and bool(value.indexes)
+
+
 def is_collection(value: Any) -> bool:
     """Return whether a value is a sequence, a set or an array of one dimension, and has no named parts."""
     if hasattr(type(value), "_fields"):

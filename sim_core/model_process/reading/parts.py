@@ -35,6 +35,7 @@ from .forms import (
     Table,
     cells_by_label,
     fields_of,
+    has_coordinates,
     is_array,
     is_collection,
     is_frame,
@@ -92,10 +93,10 @@ class PartsReader:
             self._take_data(value, path)
         elif is_pandas_series(value):
             self._take_pandas_series(value, path)
-        elif not self._has_series and is_collection(
-            value
-        ):  # a growing list is read only at the end
-            self._take_data(value, path)
+        elif self._has_series and has_coordinates(value):
+            self._take_pandas_series(value.to_series(), path)
+        elif not self._has_series and is_collection(value):
+            self._take_data(value, path)  # a growing list is read only at the end
         elif not self._has_series and (is_frame(value) or type(value) is Columns):
             self._take_table_of_step(value, path)
         elif self._has_series and (table := table_of(value)) is not None:

@@ -15,6 +15,7 @@ import numpy as np
 
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.runs import Runs, optional
+from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import counted
@@ -46,9 +47,20 @@ def points_with_mean(runs: Runs, name: str) -> set[str]:
     return {label for label, values in points if has_mean(values, name, runs.meanings)}
 
 
-def ways_to_a_mean(name: str) -> str:
-    """Return the advice for a metric that some runs have no value of."""
-    return f"Write fill({name}, 0) to count them as 0, or observed({name}) to leave them out"
+def ways_to_a_mean(name: str, meanings: Meanings) -> str:
+    """Return the advice for a metric that some runs have no value of.
+
+    >>> ways_to_a_mean("first(ill>9)", Meanings())
+    'Write missing(first(ill>9)) for the share of runs in which it never comes, or observed(first(ill>9)) to leave them out'
+    """
+    formula = meanings.defined[name].formula if name in meanings.defined else name
+    expression = parse_expression(formula)
+    leave_out = f"or observed({name}) to leave them out"
+    if expression and expression.window and not meanings.after_end_of(expression.series):
+        return f"If they have ended earlier, set after_end=last or after_end=zero. Write observed({name}) to leave them out"
+    if expression and expression.is_step and expression.condition:
+        return f"Write missing({name}) for the share of runs in which it never comes, {leave_out}"
+    return f"Write fill({name}, 0) to count them as 0, {leave_out}"
 
 
 def on_missing_values(runs: Runs, names: Iterable[str]) -> Iterator[Doubt]:
@@ -66,7 +78,7 @@ def on_missing_values(runs: Runs, names: Iterable[str]) -> Iterator[Doubt]:
             f"{{subject}} has no mean at {counted(len(points), 'point')}, where {n_missing:,} of "
             f"{sum(map(len, points)):,} runs {'has' if n_missing == 1 else 'have'} no value",
             tuple(withheld),
-            ways_to_a_mean(first),
+            ways_to_a_mean(first, runs.meanings),
         )
 
 

@@ -116,6 +116,18 @@ def expect_one_length(runs: Runs, names: Iterable[str], key: str = "") -> None:
         raise ambiguous_length(key)
 
 
+def expect_unambiguous(runs: Runs, names: Sequence[str], key: str) -> None:
+    """Check that no operand means a parameter as well as the steps or a value of the intervention.
+
+    Raises:
+        ConfigurationError: One does. `key` is the setting with the formula.
+    """
+    expect_one_length(runs, names, key)
+    for name in names:
+        if runs.names and not runs.has(name):
+            setting_values(runs, name, key)
+
+
 def _operand(runs: Runs, name: str) -> Sequence[Number | None]:
     if runs.has(name) and not (name == LENGTH and is_length_a_parameter(runs)):
         return optional(runs.values(name))

@@ -12,7 +12,7 @@ An operand of a formula is the first of these that exists:
 `formulas.py` has the rule for a parameter that is called `length`.
 
 If an intervention also sets `size`, the plain name could mean the value before or after the
-intervention. Such a formula is rejected before the runs start (`user_models/binding/trials/formulas.py`).
+intervention. Such a formula is rejected after the first runs.
 In a stored experiment, the formula has no value.
 
 If a formula is undefined in a run, the run has no value for that outcome, and a warning counts such

@@ -141,6 +141,11 @@ class TableMetrics:
             return None
         kind = table.schema.field(column).type
         kind = kind.value_type if _has_items(table, kind) else kind
+        if function.function != "count" and pa.types.is_nested(kind):
+            raise UserError(
+                f"{name}: each cell of the column {column} has several values",
+                advice="Return them with names, as a data frame, or as a list of dictionaries or named tuples",
+            )
         if function.function != "count" and not (is_number(kind) or pa.types.is_null(kind)):
             raise UserError(
                 f"{name}: the column {column} has no numbers. To count its values: "

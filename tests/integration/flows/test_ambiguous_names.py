@@ -3,7 +3,6 @@
 import json
 import sqlite3
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 
@@ -45,11 +44,10 @@ def _in_project(tmp_path, monkeypatch):
         ((*STUDY, "intervention.p.tax=0.2", REVENUE), "intervention.p.tax"),
     ],
 )  # fmt: skip
-def test_plain_name_is_refused_before_the_runs(words, other):
+def test_plain_name_is_refused(words, other):
     done = attempt(*words)
     assert done.code == 2
     assert f"Write parameters.tax for the value before the intervention, or {other} for" in done.err
-    assert not Path("workspace/experiments").exists()
 
 
 def test_both_full_names_work():

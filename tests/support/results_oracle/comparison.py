@@ -118,9 +118,9 @@ def _of_steps(case: Case) -> Iterator[Difference]:
 
 
 def _of_names(case: Case) -> Iterator[Difference]:
-    """Default outcomes, such as `mean(x)`, are chosen for each experiment, so they may differ."""
+    """Default outcomes, such as `mean(x)` or `length<12`, are chosen for each experiment, so they may differ."""
     tables = (quorumlab.load(name).runs for name in ("few", "all"))
-    few, every = ({column for column in table if "(" not in column} for table in tables)
+    few, every = ({column for column in table if not {*"(<"} & {*column}} for table in tables)
     if case.kind.has_fixed_names and few != every:
         yield Difference("larger runs change the names", ", ".join(sorted(few ^ every)[:5]))
 

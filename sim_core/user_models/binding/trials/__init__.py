@@ -6,8 +6,7 @@ A signature does not tell everything, so the model is executed too:
 1. Before the runs, `first_steps.py` makes *the trial of the model*. A few steps show, for example,
    whether its attribute `running` says when it ends. `user_models/binding/detect.py` decides from what they show.
 2. `intervention.py` makes the model once, and tries the assignments of an intervention.
-3. `reporters.py` makes a short run with the reporters of `collect.reporters`. `formulas.py` makes such a
-   run if a name in a formula may be ambiguous, and `rows.py` to check the columns of `within`.
+3. `reporters.py` makes a short run with the reporters of `collect.reporters`.
 4. `table_sizes.py` takes a few steps to estimate the size of the runs' tables.
 5. `seeds.py` begins a few runs, to see whether replicates would share a seed.
 6. `ends.py` refuses a model whose end is unclear, and with `own_way.py` one whose `run()` differs.

@@ -73,9 +73,9 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
     if not settings.intervention and has_tried_reporters(loaded.checkout.version, settings):
         return None
     try:
-        short_run(settings, loaded, "the reporters")
+        loaded.answer(*_trial(settings, loaded))
         if settings.check_seed and binding_of(settings).is_stepwise:
-            request, poll = _trial(settings, loaded, "the reporters")
+            request, poll = _trial(settings, loaded)
             effects_of_reporters(request, lambda asked: [loaded.answer(asked, poll)])
     except ModelFailed as error:
         if str(error).startswith(REPORTERS_KEY):
@@ -84,40 +84,12 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
     return None
 
 
-def short_run(settings: ExternalSettings, loaded: LoadedModel, checked: str) -> list[str]:
-    """Return the names of the metrics after a few steps. `checked` says what the run is for.
-
-    Raises:
-        ModelFailed: the model or a reporter has failed, or they take too long.
-    """
-    request, poll = _trial(settings, loaded, checked)
-    return list(loaded.answer(request, poll)["found"])
-
-
-def short_run_tables(settings: ExternalSettings, loaded: LoadedModel, checked: str) -> Values:
-    """Return the encoded tables of a `short_run`, or none if one of them is an empty list.
-
-    Raises:
-        ModelFailed: the model or a reporter has failed, or they take too long.
-    """
-    request, poll = _trial(settings, loaded, checked)
-    response = loaded.answer(request, poll)
-    return {} if "empty" in response.get("shapes", ()) else response.get("records", {})
-
-
-def short_request(settings: ExternalSettings, loaded: LoadedModel) -> Request:
-    """Return the request for a protected run of a few steps, or of one call."""
+def _trial(settings: ExternalSettings, loaded: LoadedModel) -> tuple[Request, Callable[[], None]]:
+    """Return the request for a few steps or one call, and a function that gives up if it takes too long."""
     request = prepared_request(settings, Replicate(1, 0), loaded)
+    request |= {"task": "short_run", "is_protected": True}
     if binding_of(settings).is_stepwise:
         request["steps"] = min(request["steps"], TRIAL_STEPS)
-    return request | {"task": "short_run", "is_protected": True}
-
-
-def _trial(
-    settings: ExternalSettings, loaded: LoadedModel, checked: str
-) -> tuple[Request, Callable[[], None]]:
-    """Return the request for a few steps, and a function that gives up if they take too long."""
-    request = short_request(settings, loaded)
     began = time.monotonic()
     has_told = False
 
@@ -128,8 +100,7 @@ def _trial(
             raise ModelFailed("the model takes too long")
         if not has_told and seconds > QUIET_SECONDS:
             has_told = True
-            what = f"starting {name_of(settings.program)} once, to check {checked}"
-            note_early(what)
+            note_early(f"starting {name_of(settings.program)} once, to check the reporters")
 
     return request, poll
 

@@ -31,6 +31,19 @@ def indexed(seed=0):
 def namesakes(seed=0):
     return {"history": pd.DataFrame({"day": [0, 1], "ill": [1, 2]}), "ill": {11, 12 + seed}}
 
+class DataArray:
+    # What quorumlab asks of xarray, which is no dependency.
+    coords, shape, indexes = {}, (3,), {"time": [10, 20, 30]}
+
+    def __getitem__(self, place):
+        return [5, 9, 7][place]
+
+    def to_series(self):
+        return pd.Series([5, 9, 7], pd.Index([10, 20, 30], name="time"))
+
+def labelled(seed=0):
+    return {"ill": DataArray(), "log": [(0.5, seed), (2.5, 1)]}
+
 def logged(seed=0):
     return {"log": defaultdict(list, wait=[0, seed])}
 
@@ -151,3 +164,10 @@ def test_misspelt_key_of_a_defaultdict_is_refused_and_an_unseen_one_is_empty():
     unseen = quorumlab.load("logged", metrics=["sum(log.deaths)"])
     assert unseen.runs["sum(log.deaths)"].tolist() == [0, 0, 0]
     assert any("No run has had log.deaths" in warning for warning in unseen.warnings)
+
+
+def test_coordinate_of_a_labelled_array_is_its_axis_and_pairs_need_names():
+    results = results_of("labelled")
+    assert values(results, "argmax(ill)") == [20] * 3
+    with pytest.raises(UserError, match="list of dictionaries or named tuples"):
+        values(results, "mean(log)")

@@ -289,7 +289,6 @@ def test_wrong_columns_are_refused_with_the_first_rows(within, problem, tmp_path
     write({f"{tmp_path.name}/models.py": MODELS})
     model = "--model", f"{tmp_path.name}/models.py:trial"
     before = attempt(*model, *FEW, f"within={within}")
-    assert "simulating" not in before.out + before.err
     ran(*model, *FEW)
     for done in (before, attempt(*model, *FEW, f"within={within}")):
         assert done.code == 2

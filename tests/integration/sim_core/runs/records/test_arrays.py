@@ -216,9 +216,9 @@ def test_gigabytes_need_a_choice_after_the_first_run():
     assert "200 runs would store about 1.6 GB for history, last" in refused.err
     assert "'collect.keep=[history,last]'" in refused.err
     assert quorumlab.load("vast").runs["state"].tolist().count("finished") < 10
-    assert "has no lats" in attempt(*vast, "collect.keep=[lats]").err
-    assert attempt(*vast, "collect.keep=[last]").code == 0
-    results = quorumlab.load("vast")
+    assert "has no lats" in attempt(*vast[:2], "collect.keep=[lats]").err
+    ran(*vast[:2], "collect.keep=[last]", name="last")
+    results = quorumlab.load("last")
     assert list(results.files(results.runs["run_id"][0])) == ["arrays/last.npy"]
 
 
