@@ -39,6 +39,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.records.stored import list_groups
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.same_run import (
     Agreement,
@@ -203,7 +204,9 @@ def _compare_run(
     new = RunContent.of_result(last.metrics, last.details, last.files)
     if has_series:
         stored = dict(read_series(ledger, {row.id: row.horizon})).get(row.id, {})
-        old = replace(old, series=stored)
+        # The comparison of the tables covers those columns of which the ledger no longer has a copy.
+        columns = {name for group in list_groups(last.details) for name in group.columns}
+        old = replace(old, series={name: stored[name] for name in stored if name not in columns})
         new = replace(new, series=series)
     else:  # the built-in model stores entries in place of series, and the head covers them
         old = replace(old, head=row.summary_head)

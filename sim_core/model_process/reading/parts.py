@@ -52,7 +52,9 @@ from .units import Quantity, in_one_unit, returned_quantity
 MAX_DEPTH = 5
 MAX_KEYS = 10_000
 MAX_SERIES = 1_000_000
-"""The items of a list. The ledger has no copy of the columns of a longer table."""
+"""The items of a list."""
+MAX_COPIED_ROWS = 10_000
+"""The columns of a longer table are read from its file. Shorter ones are quicker to read from the ledger."""
 
 Path = tuple[str, ...]
 OR_NAME_RESULTS = "If it is no result, name the results with collect.attributes=[NAME,...]"
@@ -218,14 +220,14 @@ class PartsReader:
         group["is_ordered"] &= is_ordered
         return group
 
-    def _add_series(self, name: str, numbers: list[float]) -> None:
+    def _add_series(self, name: str, numbers: list[float], *, is_copied: bool = True) -> None:
         if isinstance(numbers[-1], Quantity):
             self._found.units[name] = numbers[-1].unit
             numbers = list(map(float, numbers))
         self._add_metric(name, numbers[-1])
         if is_clock_name(name):
             self._times[name] = numbers
-        if len(numbers) <= MAX_SERIES:
+        if is_copied:
             self._found.series[name] = numbers
 
     def _add_group(self, group: Values) -> None:
@@ -250,7 +252,7 @@ class PartsReader:
         n_before = len(self._metrics)
         group = self._kept(table, path)
         if table.n_rows:
-            group |= self._take_columns(table, path)
+            group |= self._take_columns(table, path, is_stored=self._has_data)
         is_list = is_collection(value) and isinstance(value[0] if len(value) else None, dict)
         if is_list:
             self._note_counters(value, ".".join(path), n_before, len(value))
@@ -259,7 +261,7 @@ class PartsReader:
             group |= self._take_cells(cells_by_label(_with_totals(table, value)), path)
             self._add_group(group)
 
-    def _take_columns(self, table: Table, path: Path) -> Values:
+    def _take_columns(self, table: Table, path: Path, *, is_stored: bool = False) -> Values:
         """Keep the numeric columns as series, and the strings of a single row as categories."""
         group: Values = {
             "series": [],
@@ -273,11 +275,12 @@ class PartsReader:
             name = ".".join((*path, name_of_key(key)))
             is_index = table.levels == [key]
             if (is_index or key not in table.unnamed) and (numbers := _numbers_in(cells)):
-                self._add_series(name, numbers)
+                is_copied = not (is_stored and _is_read_from_file(cells))
+                self._add_series(name, numbers, is_copied=is_copied)
                 index = name if is_index else index
                 group["series"] += [] if key in table.unnamed else [name]
                 group["indexes"].update({name: index} if index else {})
-                group["columns"].update({name: str(key)} if len(numbers) > MAX_SERIES else {})
+                group["columns"].update({} if is_copied else {name: str(key)})
             elif key in table.unnamed:
                 continue
             elif len(path) < MAX_DEPTH and (inner := table_of(list(cells))) is not None:
@@ -315,7 +318,7 @@ class PartsReader:
             cells = {name_of_key(key): part for key, part in series.items()} if is_small else None
             self._add_group(group | self._take_cells(cells, path))
         elif (numbers := _numbers_in(values)) is not None and len(numbers) > MAX_SERIES:
-            self._add_series(name, numbers)
+            self._add_series(name, numbers, is_copied=False)
             self._add_group(group | {"series": [name], "columns": {name: list(table.columns)[-1]}})
         elif numbers is not None:
             siblings = self._add_sibling(name, numbers, path, is_ordered=_has_dates(table))
@@ -363,6 +366,11 @@ def _with_totals(table: Table, value: Any) -> Table:
         return table
     columns = zip(table.columns.items(), totals)
     return table._replace(columns={name: [*cells, *more] for (name, cells), more in columns})
+
+
+def _is_read_from_file(cells: Sequence[Any]) -> bool:
+    """Return whether a column is long, and is stored as numbers. Cells such as "5 ms" stay strings."""
+    return len(cells) > MAX_COPIED_ROWS and not any(isinstance(cell, str) for cell in cells)
 
 
 def _is_empty(value: Any) -> bool:

@@ -13,6 +13,7 @@ from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.runs import Rows, Runs
 from quorumlab.sim_core.results.series.stored_series import series_of
+from quorumlab.sim_core.runs.records.stored import list_groups
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import COLUMNS, PREFIX, under_own_names
 from quorumlab.sim_core.text.escaping import as_text, fits_one_column
@@ -84,8 +85,10 @@ def steps_in_parts(
 def _parts(runs: Runs) -> Iterator[Runs]:
     first = 0
     n_values = 0
-    for end, (stored, n_steps) in enumerate(zip(runs.stored, runs.steps.tolist(), strict=True), 1):
+    sizes = zip(runs.stored, runs.steps.tolist(), runs.details, strict=True)
+    for end, (stored, n_steps, details) in enumerate(sizes, 1):
         n_values += max(stored.ledger_rows, VALUES_PER_STEP * n_steps)
+        n_values += sum(group.length * len(group.columns) for group in list_groups(details))
         if n_values >= VALUES_AT_ONCE or end in (first + RUNS_AT_ONCE, len(runs)):
             yield runs[first:end]
             first = end

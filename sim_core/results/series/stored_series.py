@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 
 import numpy as np
 
@@ -48,6 +48,10 @@ def series_of(
     ledger: Ledger, runs: Runs, names: Collection[str] | None = None
 ) -> Iterator[tuple[RunRecord, Series]]:
     """Yield each run of one experiment with the series in `names`, or with all its courses in time."""
+
+    def is_wanted(name: str) -> bool:
+        return name not in runs.meanings.columns if names is None else name in names
+
     n_values = max([1, *runs.steps.tolist(), *(stored.ledger_rows for stored in runs.stored)])
     n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // n_values))
     for first in range(0, len(runs), n_runs):
@@ -73,26 +77,20 @@ def series_of(
         for record in part.each():
             series = _from_step_0(series_by_run.get(record.number, {}), record)
             series = with_zero_counts(series, record.details)
-            selected = {
-                name: values
-                for name, values in series.items()
-                if (name not in runs.meanings.columns if names is None else name in names)
-            }
+            selected = {name: values for name, values in series.items() if is_wanted(name)}
             selected = converted_series(selected, record.stored.scales)
-            if names:
-                selected |= _long_columns(ledger, record, names)
-            yield record, selected
+            yield record, selected | _long_columns(ledger, record, is_wanted)
 
 
 def _entries(runs: Runs) -> OwnEntries:
     return OwnEntries.of(stored_model(runs.point[0].config["model"]))
 
 
-def _long_columns(ledger: Ledger, run: RunRecord, names: Collection[str]) -> Series:
-    """Return those of the named series that are columns of a table too long to have a copy in the ledger."""
+def _long_columns(ledger: Ledger, run: RunRecord, is_wanted: Callable[[str], bool]) -> Series:
+    """Return the wanted series that are columns of a table too long to have a copy in the ledger."""
     series: Series = {}
     for group in list_groups(run.details):
-        wanted = {name: column for name, column in group.columns.items() if name in names}
+        wanted = {name: column for name, column in group.columns.items() if is_wanted(name)}
         if wanted and group.table in descriptions(run.details):
             from quorumlab.sim_core.results.tables.run_tables import (
                 columns_of_run,  # imports pandas

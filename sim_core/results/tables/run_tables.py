@@ -33,6 +33,7 @@ from quorumlab.sim_core.runs.records.stored import (
     is_in_empty,
     table_file,
 )
+from quorumlab.sim_core.settings.metrics.names import PREFIX
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 LAST = -1
@@ -172,6 +173,10 @@ class RunTables:
         """Return the columns that a run's file has."""
         return list(self._schemas[part.stored.schema].names)
 
+    def column_of(self, name: str) -> str:
+        """Return the column that a user means, or an empty string. The model's column is preferred."""
+        return next((each for each in (PREFIX + name, name) if each in self.schema.names[1:]), "")
+
     def is_common(self, part: Part) -> bool:
         """Return whether a run's file has the common schema of all runs."""
         return bool(self._schemas[part.stored.schema].equals(self.schema))
@@ -310,9 +315,11 @@ def columns_of_run(
 ) -> dict[str, NDArray[np.float64]]:
     """Return those of some numeric columns that one finished run's table has. An empty cell is NaN."""
     tables = RunTables(workspace, Runs.of([run.simulated or run]), table)
-    columns = [name for name in columns if name in tables.schema.names]
-    rows = tables.read(tables.parts[0], columns)
-    return {name: rows[name].cast(pa.float64(), safe=False).to_numpy() for name in columns}
+    stored = {name: own for name in columns if (own := tables.column_of(name))}
+    rows = tables.read(tables.parts[0], stored.values())
+    return {
+        name: rows[own].cast(pa.float64(), safe=False).to_numpy() for name, own in stored.items()
+    }
 
 
 def _at_steps(file: pq.ParquetFile, columns: Sequence[str], steps: Any) -> pa.Table:

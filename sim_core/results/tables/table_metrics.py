@@ -42,7 +42,6 @@ from quorumlab.sim_core.settings.metrics.expressions import (
     parse_expression,
 )
 from quorumlab.sim_core.settings.metrics.meanings import directed
-from quorumlab.sim_core.settings.metrics.names import PREFIX
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 SUMMARY = re.compile(rf"(.+)\.(mean|min|max|median|sum|std|count|{PERCENTILE})", re.DOTALL)
@@ -197,17 +196,17 @@ class TableMetrics:
         """
         for prefix, table in self._tables.items():
             if name.startswith(f"{prefix}."):
-                column = _column(table, name[len(prefix) + 1 :])
+                column = table.column_of(name[len(prefix) + 1 :])
                 if column:
                     return table, column, ()
-        if name in self._tables and _column(self._tables[name], "value"):
+        if name in self._tables and self._tables[name].column_of("value"):
             return self._tables[name], "value", ()
         owners = [
             table_name
             for table_name, table in self._tables.items()
             if table_name != "model"
             and not table_name.endswith(FINAL_AGENTS)
-            and _column(table, name)
+            and table.column_of(name)
         ]
         if len(owners) > 1 and "agents" not in owners:
             raise UserError(
@@ -215,20 +214,20 @@ class TableMetrics:
             )
         if owners:
             table = self._tables["agents" if "agents" in owners else owners[0]]
-            return table, _column(table, name), ()
+            return table, table.column_of(name), ()
         kind, _, attribute = name.partition(".")
         agents = self._tables.get("agents")
-        if agents and _column(agents, attribute) and kind in self._values(agents, "agent_type"):
-            return agents, _column(agents, attribute), (("agent_type", kind),)
+        if agents and agents.column_of(attribute) and kind in self._values(agents, "agent_type"):
+            return agents, agents.column_of(attribute), (("agent_type", kind),)
         dictionary, _, column = name.rpartition(".")
         if column in ("key", "value") and dictionary not in (*self._tables, *self._dictionaries):
             with suppress(UserError):  # no run has such a dictionary
                 self._dictionaries[dictionary] = RunTables(self._workspace, self._runs, dictionary)
         built = self._dictionaries.get(dictionary)
-        return (built, column, ()) if built and _column(built, column) else None
+        return (built, column, ()) if built and built.column_of(column) else None
 
     def _group_column(self, table: RunTables, name: str) -> str:
-        column = _column(table, name) or name
+        column = table.column_of(name) or name
         expect_known("column", [column], table.schema.names[1:], f"the table {table.name}")
         if pa.types.is_nested(table.schema.field(column).type):
             raise UserError(
@@ -310,7 +309,7 @@ class TableMetrics:
             (
                 candidate
                 for table_name, candidate in self._tables.items()
-                if table_name != "model" and _column(candidate, group)
+                if table_name != "model" and candidate.column_of(group)
             ),
             None,
         )
@@ -409,13 +408,6 @@ def _may_be_result(config: Mapping[str, Any], details: Mapping[str, Any], name: 
 def _has_items(table: RunTables, kind: pa.DataType) -> bool:
     """Return whether a column holds a list that `collect.attributes` names, in the table's only row."""
     return table.name == "attributes" and bool(pa.types.is_list(kind))
-
-
-def _column(table: RunTables, name: str) -> str:
-    """Return the column that a user means, or an empty string. The model's column is preferred."""
-    return next(
-        (column for column in (PREFIX + name, name) if column in table.schema.names[1:]), ""
-    )
 
 
 def _over_steps(

@@ -44,6 +44,10 @@ class DataArray:
 def labelled(seed=0):
     return {"ill": DataArray(), "log": [(0.5, seed), (2.5, 1)]}
 
+def long_log(seed=0):
+    days = range(9_999 + seed)
+    return pd.DataFrame({"day": [2 * n for n in days], "ill": [n % 7 for n in days], "label": 5})
+
 def logged(seed=0):
     return {"log": defaultdict(list, wait=[0, seed])}
 
@@ -171,3 +175,14 @@ def test_coordinate_of_a_labelled_array_is_its_axis_and_pairs_need_names():
     assert values(results, "argmax(ill)") == [20] * 3
     with pytest.raises(UserError, match="list of dictionaries or named tuples"):
         values(results, "mean(log)")
+
+
+def test_columns_that_the_ledger_has_no_copy_of_are_series_like_the_others():
+    results = results_of("long_log")
+    n_rows = [10_000, 10_001, 10_002]
+    assert results.steps.groupby("replicate")["ill"].count().tolist() == n_rows
+    assert values(results, "ill") == [(n - 1) % 7 for n in n_rows]
+    assert values(results, "argmax(ill[20:])") == [26] * 3
+    assert values(results, "sum(label)") == [5 * n for n in n_rows]
+    n_copied = [stored.ledger_rows for stored in results._results.all_runs.stored]
+    assert n_copied[1] < 10 < n_copied[0]

@@ -54,7 +54,7 @@ def test_clock_must_advance_in_every_run():
 
 
 def test_long_table_has_a_clock_too(monkeypatch):
-    monkeypatch.setattr("quorumlab.sim_core.model_process.reading.parts.MAX_SERIES", 2)
+    monkeypatch.setattr("quorumlab.sim_core.model_process.reading.parts.MAX_COPIED_ROWS", 2)
     assert read([{"day": day, "ill": 5} for day in range(3)]).meanings.clock_of("ill") == "day"
 
 
