@@ -24,11 +24,13 @@ from .libraries import copy
 from .protocol import PACKAGE_FOLDER
 from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, SEEDS, UPDATE, WRITE, Watch
 from .startup._quorumlab_links import stat
-from .startup._quorumlab_use import USES, VARIABLE, SearchWatch
+from .startup._quorumlab_use import PATH, USES, VARIABLE, SearchWatch
 
 _read: dict[str, list[int] | None] = {}
 _extended: dict[str, list[int]] = {}
 """Files that had content before the run appended to them, with their stamps then."""
+_emptied: set[str] = set()
+"""Files whose old content the run has discarded. What it finds there afterwards is no use of the project."""
 _searched: dict[str, set[str]] = {MISS: set(), LIST: set()}
 _used: dict[str, None] = {}
 """The uses in their order, each as its kind, a colon and a name."""
@@ -133,6 +135,7 @@ def forget_written(paths: Iterable[str]) -> None:
     for path in paths:
         del written[path]
         _extended.pop(path, None)
+        _emptied.discard(path)
 
 
 def forget_accesses() -> None:
@@ -143,6 +146,7 @@ def forget_accesses() -> None:
     """
     _read.clear()
     _extended.clear()
+    _emptied.clear()
     written.clear()
     for files in _searched.values():
         files.clear()
@@ -206,8 +210,11 @@ def unnoticed() -> Iterator[None]:
 
 
 def _keep(kind: str, path: str, stamp: list[int] | None) -> None:
+    if kind == WRITE:
+        _emptied.add(path)
     if kind in USES:
-        _used[f"{kind}:{path}"] = None
+        if kind != PATH or path not in _emptied:
+            _used[f"{kind}:{path}"] = None
     elif kind == SEEDS:
         _seeds.add(path)
     elif kind in _searched:

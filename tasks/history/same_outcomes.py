@@ -32,7 +32,8 @@ def with_same_outcomes(
 
 def _with_choice(ledger: Ledger, runs: Runs, chosen: Runs) -> Runs:
     """Return an experiment's runs with what the choice has added to its part of the joined runs."""
-    own, shared = runs.meanings, chosen.meanings
+    own = runs.meanings
+    shared = chosen.meanings
     metrics = {
         name: values
         for name, values in chosen.metrics.items()

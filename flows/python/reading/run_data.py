@@ -143,7 +143,8 @@ class RunData:
             >>> results.files(results.runs["run_id"][0])["printed.txt"].read_text().strip()
             'closing time'
         """
-        runs, row = self._results.all_runs, self._row_of(run_id)
+        runs = self._results.all_runs
+        row = self._row_of(run_id)
         horizon, attempt = int(runs.horizon[row]), runs.stored[row].attempt
         files = RunFiles(self._workspace)
         if runs.state[row] in WITH_RESULT:
@@ -191,7 +192,8 @@ class RunData:
 
         from quorumlab.sim_core.built_in.adapter.sources import Source, top_sources  # imports Numba
 
-        runs, row = self._results.all_runs, self._row_of(run_id)
+        runs = self._results.all_runs
+        row = self._row_of(run_id)
         end = int(runs.steps[row]) - 1
         last = end if last_step is None else min(last_step, end)
         with opened(self._workspace) as (_, ledger):

@@ -284,7 +284,8 @@ def _lacks_direction(name: str, meanings: Meanings, meaning: Metric) -> bool:
 
 def same_points(before: Runs, after: Runs, *, is_design: bool) -> dict[str, str]:
     """Return the old label of each new point, matched by name or else by swept values."""
-    old, new = before.points, after.points
+    old = before.points
+    new = after.points
     swept = sorted({key for point in (*old.values(), *new.values()) for key in point.values})
 
     def values_of(point: PointFacts) -> str:

@@ -22,8 +22,10 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
 PLAIN = "plain-text"
+LAST_VALUE = "last-value"
+"""The code of a warning that no longer holds: that the name of a list stands for its last value."""
 CODES = {
-    "The name of a series stands for its last value": "last-value",
+    "The name of a series stands for its last value": LAST_VALUE,
     "are read again after each step, but the model collected other values": "collected-otherwise",
 }
 """The words by which releases described a cause, and the code by which quorumlab asks for that

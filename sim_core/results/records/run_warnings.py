@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import chain
 
-from quorumlab.sim_core.ledger.earlier.plain_warnings import with_sentences_merged
+from quorumlab.sim_core.ledger.earlier.plain_warnings import LAST_VALUE, with_sentences_merged
 from quorumlab.sim_core.results.events import are_events
 from quorumlab.sim_core.results.records.categories import share_outcomes
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
@@ -14,8 +14,6 @@ from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.sim_core.text.doubts import Doubt, merged
 
-LAST_VALUE = "last-value"
-"""A warning of earlier releases, that the name of a list stands for its last value."""
 ONLY_CATEGORIES = "only-categories"
 
 

@@ -228,6 +228,9 @@ class RunFolder:
             self.beyond["reaches_out"] = True
 
     def _note_use(self, opened: Opened, read: frozenset[str]) -> None:
+        # The access time of a file that the run has overwritten says nothing about the user's.
+        overwritten = (path for path, mode in opened.written.items() if mode == "w")
+        read = read.difference(map(self._checkout.covered.get, overwritten))
         # A run whose first steps were unobserved stays so.
         events = None if self._earlier is None else opened.used
         self.used = self._usage.record(events, read, self._earlier or NOTHING)

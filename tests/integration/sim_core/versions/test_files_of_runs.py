@@ -111,11 +111,20 @@ def test_log_that_the_import_sets_up_is_written():
     assert written("a.log") == ["WARNING:root:ran\n"] * 2
 
 
-def test_running_the_model_by_hand_makes_no_new_version():
-    model("open('out', 'w').write('result: 1')")
+@pytest.mark.parametrize("program", [SCRIPT, FUNCTION])
+def test_running_the_model_by_hand_makes_no_new_version(program):
+    model("open('out', 'w').write('result: 1')", "open('out').read()")
     for reused in (0, 1):
         write({"out": f"by hand {reused}"})
-        assert results(SCRIPT, "collect.file=out")[1] == reused
+        assert results(program, "collect.file=out")[1] == reused
+
+
+@pytest.mark.parametrize("look", ["os.path.getsize('out')", "len(open('out').read())"])
+def test_look_at_a_file_before_it_is_overwritten_is_a_use(look):
+    model(f"size = {look}", "open('out', 'w').write('1')", "return size")
+    for size in (2, 3):
+        write({"out": "x" * size})
+        assert results(FUNCTION) == ([size], 0)
 
 
 @pytest.mark.parametrize("code", ["echo 2 > n", "f=n; echo 2 >> $f", "a=$(cat n); echo 2$a > n"])

@@ -314,7 +314,7 @@ def test_run_does_not_read_what_another_wrote_to_a_file_without_a_copy():
     code = "def f():\n n = int(open('n').read())\n open('n', 'w').write(str(n + 1))\n return n"
     write({"m.py": code, "n": "1", ".gitignore": "n"})
     assert results("m.py:f", TWO) == ([1, 1], 0)
-    assert results("m.py:f", TWO) == ([2, 2], 0)
+    assert results("m.py:f", TWO) == ([1, 1], 2)
 
 
 @pytest.mark.nightly
