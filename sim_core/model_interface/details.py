@@ -38,9 +38,10 @@ class Details(TypedDict, total=False):
     incidental: dict[str, str]  # see there too
     reaches_out: bool  # it has used a server or another program; see `flows.launching.runs_check`
     uses_server: bool  # it has connected to a server, so only its own experiment reuses it
-    appended: list[str]  # the files that the run has appended to
+    appended: list[str]  # only of releases up to 0.9.0
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     arrays: dict[str, Any]  # see `runs.records.stored.ArrayDescription`
+    data_bytes: dict[str, int]  # the size of each array or table that `collect.keep` can leave out
     list_groups: list[dict[str, Any]]  # see `runs.records.stored.ListGroup`
     empty: list[str]  # the empty containers; "" is the whole result
     tables_of_conditions: dict[str, Any]  # only of releases up to 0.9.0; see `earlier.results`

@@ -31,6 +31,23 @@ def indexed(seed=0):
 def namesakes(seed=0):
     return {"history": pd.DataFrame({"day": [0, 1], "ill": [1, 2]}), "ill": {11, 12 + seed}}
 
+class DataArray:
+    # What quorumlab asks of xarray, which is no dependency.
+    coords, shape, indexes = {}, (3,), {"time": [10, 20, 30]}
+
+    def __getitem__(self, place):
+        return [5, 9, 7][place]
+
+    def to_series(self):
+        return pd.Series([5, 9, 7], pd.Index([10, 20, 30], name="time"))
+
+def labelled(seed=0):
+    return {"ill": DataArray(), "log": [(0.5, seed), (2.5, 1)]}
+
+def long_log(seed=0):
+    days = range(9_999 + seed)
+    return pd.DataFrame({"day": [2 * n for n in days], "ill": [n % 7 for n in days], "label": 5})
+
 def logged(seed=0):
     return {"log": defaultdict(list, wait=[0, seed])}
 
@@ -151,3 +168,21 @@ def test_misspelt_key_of_a_defaultdict_is_refused_and_an_unseen_one_is_empty():
     unseen = quorumlab.load("logged", metrics=["sum(log.deaths)"])
     assert unseen.runs["sum(log.deaths)"].tolist() == [0, 0, 0]
     assert any("No run has had log.deaths" in warning for warning in unseen.warnings)
+
+
+def test_coordinate_of_a_labelled_array_is_its_axis_and_pairs_need_names():
+    results = results_of("labelled")
+    assert values(results, "argmax(ill)") == [20] * 3
+    with pytest.raises(UserError, match="list of dictionaries or named tuples"):
+        values(results, "mean(log)")
+
+
+def test_columns_that_the_ledger_has_no_copy_of_are_series_like_the_others():
+    results = results_of("long_log")
+    n_rows = [10_000, 10_001, 10_002]
+    assert results.steps.groupby("replicate")["ill"].count().tolist() == n_rows
+    assert values(results, "ill") == [(n - 1) % 7 for n in n_rows]
+    assert values(results, "argmax(ill[20:])") == [26] * 3
+    assert values(results, "sum(label)") == [5 * n for n in n_rows]
+    n_copied = [stored.ledger_rows for stored in results._results.all_runs.stored]
+    assert n_copied[1] < 10 < n_copied[0]

@@ -38,7 +38,7 @@ def test_no_two_runs_hold_one_device_also_after_a_kill(project, monkeypatch, exe
         command = *WHOLE, f"executor={executor}", "isolation=process"
         done = project.run(*command, "parameters.kills=true", "experiment.name=whole")
         assert done.returncode == 0, done.stdout + done.stderr
-        refused = project.run(*(word.replace("gpus=1", "gpus=3") for word in command))
+        refused = project.run(*(word.replace("gpus=1", "gpus=3") for word in command), "fresh=true")
     assert refused.returncode == (3 if executor == "ray_cluster" else 2)
     assert "resources.gpus" in refused.stderr
     assert (project.folder / "../devices/killed").exists()
