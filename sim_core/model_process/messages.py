@@ -160,7 +160,7 @@ class Description(TypedDict, total=False):
     may_use_numpy: bool
     obstacle_to_fork: str | None
     starts_slowly: bool
-    can_read_parquet: bool
+    file_readers: list[str]  # the installed libraries among those that read a result file
     wrapper: dict[str, str]  # the `file` of a wrapper, and the `module` and `name` that it imports
     # Of a class
     named_method: str

@@ -53,6 +53,7 @@ MISSING_CELLS = ("", "NA", "N/A", "n/a", "null", "None")
 MAX_TABLE_BYTES = MAX_LINE_BYTES * 3 // 4
 """The limit of all tables of a run, in Base64. They must fit into one response."""
 PARQUET_SUFFIXES = (".parquet", ".pq")
+NUMPY_SUFFIXES = (".npz", ".npy")
 MAX_TEXT_BYTES = 16 * 2**20
 """Most that is read of printed text or of a result file."""
 FIRST_CHECKPOINT_SECONDS = 10.0

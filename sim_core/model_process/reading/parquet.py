@@ -1,22 +1,14 @@
 """Read a Parquet file that a model has written.
 
-This is the only reader that
-needs a library, PyArrow, in the model's Python. `user_models/binding/detect.py` checks that before the runs.
+This needs PyArrow in the model's Python. `user_models/binding/result_file.py` checks that before the runs.
 """
 
 from __future__ import annotations
-
-import importlib.util
 
 from .leaves import Columns
 
 UNNAMED = "__index_level_0__"
 """The column in which pandas stores an index without a name."""
-
-
-def can_read_parquet() -> bool:
-    """Return whether PyArrow is installed, without importing it."""
-    return importlib.util.find_spec("pyarrow") is not None
 
 
 def parquet_table(content: bytes) -> Columns:

@@ -11,7 +11,7 @@ progress bars, and takes the first of these forms that it finds:
 
 A name that comes several times is a series. A word after a number may be its unit (`units`).
 
-`ResultFile` reads the file of `collect.file`, as JSON, CSV, Parquet or text by its suffix. It accepts only a
+`ResultFile` reads the file of `collect.file`, as JSON, CSV, Parquet, NumPy or text by its suffix. It accepts only a
 file that this run has written, so that a file from the user's own earlier run is never taken for
 the result.
 """
@@ -31,9 +31,10 @@ from typing import Any, Optional
 
 from .. import opened
 from ..ending import flush_files
-from ..protocol import MAX_TEXT_BYTES, PARQUET_SUFFIXES, Unusable, Values, doubt
+from ..protocol import MAX_TEXT_BYTES, NUMPY_SUFFIXES, PARQUET_SUFFIXES, Unusable, Values, doubt
 from ..system.descriptors import read_at
 from .leaves import Logged
+from .numpy_files import numpy_arrays
 from .parquet import parquet_table
 from .report import OUTPUT_CUT, Report
 from .tables import IS_NUMBER, blank_separated, csv_columns, numbers_in
@@ -356,9 +357,11 @@ def parse_file(
     names: Sequence[str] = (),
     patterns: Patterns = None,
 ) -> Any:
-    """Return the values in a JSON, CSV, Parquet or text file. `names` are for a table without a header."""
+    """Return the values in a JSON, CSV, Parquet, NumPy or text file. `names` are for a table without a header."""
     if suffix in PARQUET_SUFFIXES:
         return parquet_table(content)
+    if suffix in NUMPY_SUFFIXES:
+        return numpy_arrays(content)
     if 4 * content.count(0) > len(content):  # in UTF-16, every second byte of a number is zero
         raise ValueError(
             "it is not UTF-8 text. Let the model write UTF-8. In Windows PowerShell, use "

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import cached_property, partial
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -13,7 +14,6 @@ from ..libraries import library_folders
 from ..messages import Description, Request, Response
 from ..programs import is_script, may_be_started, parts_of
 from ..protocol import Unusable
-from ..reading.parquet import can_read_parquet
 from ..trials.by_hand import run_script
 from ..trials.guard import protect_shared_files
 from .late_imports import LateImports
@@ -65,7 +65,7 @@ class Target:
     def describe(self) -> Description:
         """Return the facts from which quorumlab chooses the binding."""
         return self._describe_model() | {
-            "can_read_parquet": can_read_parquet(),
+            "file_readers": [name for name in ("numpy", "pyarrow") if find_spec(name)],
             "library_folders": library_folders(),
         }
 

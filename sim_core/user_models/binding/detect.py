@@ -42,7 +42,6 @@ from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_process.messages import Description
 from quorumlab.sim_core.model_process.protocol import (
     NOT_STEPPED,
-    PARQUET_SUFFIXES,
     Values,
 )
 from quorumlab.sim_core.text.doubts import Doubt
@@ -52,6 +51,7 @@ from quorumlab.sim_core.user_models.binding.attribute_advice import (
     stepping_advice,
 )
 from quorumlab.sim_core.user_models.binding.hydra_app import composed_app, with_options
+from quorumlab.sim_core.user_models.binding.result_file import check_result_file
 from quorumlab.sim_core.user_models.binding.seeds import SeedGuess
 from quorumlab.sim_core.user_models.binding.trials.first_steps import trial_of
 from quorumlab.sim_core.user_models.binding.trials.memory import Trials
@@ -101,7 +101,7 @@ def detected(
     if kind == "function" and has_steps and settings.simulation.steps > 1:
         kind = "steps"
     expect_python_object(settings, kind)
-    _expect_parquet_reader(settings, description)
+    check_result_file(settings, description)
     signature = loaded.signature_as(settings, kind, method)
     app = composed_app(settings, loaded, trials) if kind == "hydra" else None
     if app is not None:
@@ -309,22 +309,6 @@ def _expect_callable_step(settings: ExternalSettings, description: Description) 
         raise ConfigurationError(
             f"step() of {name_of(settings.program)} needs {listed(names)}, but this version of Mesa "
             "calls it without arguments. Move these parameters to __init__"
-        )
-
-
-def _expect_parquet_reader(settings: ExternalSettings, description: Description) -> None:
-    collect = settings.collect
-    if not (collect.file and collect.file.lower().endswith(PARQUET_SUFFIXES)):
-        return
-    if collect.patterns:
-        raise ConfigurationError(
-            "patterns cannot search a Parquet file. Remove this setting", key="collect.patterns"
-        )
-    if not description["can_read_parquet"]:
-        raise ConfigurationError(
-            f"a Parquet file is read by the model's Python, {settings.python}, which lacks PyArrow",
-            key="collect.file",
-            advice="Install pyarrow there, or let the model write a CSV file",
         )
 
 

@@ -37,6 +37,7 @@ from quorumlab.sim_core.model_process.calling import (
 from quorumlab.sim_core.model_process.reading import (
     cell_rules,
     leaves,
+    numpy_files,
     parquet,
     tables,
     text,
@@ -67,6 +68,7 @@ MODULES = (
     cell_rules,
     tables,
     parquet,
+    numpy_files,
     text,
     leaves,
     protocol,

@@ -112,7 +112,7 @@ class CollectSection(Frozen):
     """The names for the values of a tuple that the model returns, or for the columns of a table
     without a header."""
     file: str | None = None
-    """The CSV, JSON or Parquet file to which each run writes its results. Use `*` and `**` for the
+    """The CSV, JSON, Parquet or NumPy file to which each run writes its results. Use `*` and `**` for the
     parts of its path that vary."""
     patterns: Added[dict[str, Annotated[str, AfterValidator(_with_one_group)]]] = Field({})
     """For each metric, a regular expression that finds its value in the text that the model prints,

@@ -261,7 +261,7 @@ def files_like(pattern: str) -> set[tuple[str, int]]:
 
 
 def in_file(path: str, columns: list[str], patterns: Any = None) -> list[Any]:
-    """Return the places in a JSON, CSV, Parquet or text file."""
+    """Return the places in a result file."""
     notes: Any = Notes()
     with open(path, "rb") as file:
         found = parse_file(file.read(), os.path.splitext(path)[1].lower(), notes, columns, patterns)
