@@ -142,9 +142,11 @@ def _on_pairs(
 
 
 def _without_effects(response: Response) -> str:
-    return (
-        "shows no clear effect" if response.constant is None else f"is {plain(response.constant)}"
-    )
+    if response.constant is not None:
+        return f"is {plain(response.constant)}"
+    if not any(effect.is_estimable for effect in response.effects):
+        return f"has {absence_in_words(response.effects)}"
+    return "shows no clear effect"
 
 
 def _on_other_factors(layout: Layout, response: Response) -> Iterator[str]:

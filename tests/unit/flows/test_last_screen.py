@@ -59,6 +59,15 @@ def test_sentence_with_a_caution_stays():
     assert "cost has no mean at 1 point, where 1 of 5 runs has no value" in screen
 
 
+def test_single_mean_shows_nothing_about_an_effect():
+    def model(seed, tills):
+        return {"wait": seed + 1.0 if tills == 3 else None}
+
+    runs = runs_of(model, grid(tills=[1, 2, 3]))
+    screen = " ".join(lines_of(findings_of_points(labels_of(runs), runs, report_of(runs))))
+    assert "too few points to show an effect" in " ".join(screen.split())
+
+
 def test_what_only_costs_time_is_no_warning():
     doubts = Doubt("warm-up-not-shared", "It takes longer"), Doubt("misfit", "It may be wrong")
     lines = lines_of(replace(findings_of(shop), warnings=doubts))
