@@ -42,6 +42,7 @@ class Details(TypedDict, total=False):
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     arrays: dict[str, Any]  # see `runs.records.stored.ArrayDescription`
     data_bytes: dict[str, int]  # the size of each array or table that `collect.keep` can leave out
+    table_bytes: int  # the size of the files of all tables
     list_groups: list[dict[str, Any]]  # see `runs.records.stored.ListGroup`
     empty: list[str]  # the empty containers; "" is the whole result
     tables_of_conditions: dict[str, Any]  # only of releases up to 0.9.0; see `earlier.results`

@@ -10,7 +10,7 @@ Unlike the classes in `capabilities`, this one is not public, and may change in 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path, PureWindowsPath
 from typing import Any, ClassVar, NamedTuple
 
@@ -46,23 +46,6 @@ class Source(NamedTuple):
             if is_from_the_top(self.name) and ".py:" in self.name
             else self.name
         )
-
-
-class TableSizes(NamedTuple):
-    """The estimated bytes of the tables of a run that reaches its horizon."""
-
-    kept: float
-    whole: float
-    """The size if the run kept every collection."""
-    least: float
-    """The size if the run kept only its last collection."""
-    share_of_limit: float
-    """What is kept, as a share of the most that one run may keep."""
-    shortened: tuple[str, ...]
-    """The tables that keep only their last step, although the user has not chosen that."""
-    is_chosen: bool
-    """Whether the user has chosen which steps to keep."""
-    may_end_early: bool
 
 
 class Project(Capability):
@@ -153,18 +136,10 @@ class Project(Capability):
         """Return whether `replay --pdb` can show where a run has failed."""
         return False
 
-    # The length of a run, and the size of its tables
+    # The length of a run, and the size of its data
 
     def own_steps(self, values: Mapping[str, Any]) -> float | None:
         """Return the horizon if another setting than `simulation.steps` decides it, as in AgentPy."""
-        return None
-
-    def may_have_tables(self, settings: Any) -> bool:
-        """Return whether it is worth asking `table_sizes`."""
-        return False
-
-    def table_sizes(self, settings: Any, poll: Callable[[], None]) -> TableSizes | None:
-        """Try a few steps. Return None if they fail, or show no table."""
         return None
 
     def has_chosen_data(self, settings: Any) -> bool:

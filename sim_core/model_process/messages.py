@@ -24,7 +24,6 @@ from .protocol import Values
 
 Task = Literal[
     "trial",
-    "sample",
     "intervention",
     "short_run",
     "reporters",
@@ -138,7 +137,6 @@ class Response(TypedDict, total=False):
     own_variables: dict[str, str]  # see `opened.own_variables`; also beside an error
     # The end of a task
     trial: Values
-    collections: int
     means: Values
     found: Values  # by the other tasks
 

@@ -73,6 +73,6 @@ Where the rest is decided
 - A change in mid-run, and sharing the steps before it: `intervention.py`, `branching.py`.
 - The user's own functions that measure a model: `reporters.py`.
 - Which environment variables a model gets: `variables.py`. What a cluster gets: `cluster.py`.
-- The dry run, and the estimate of disk space: `rehearsal.py`, `trials/table_sizes.py`.
+- The dry run: `rehearsal.py`.
 - `profile` and `benchmark --model`: `timing/`, with `model_process/probe/`.
 """

@@ -52,7 +52,6 @@ from quorumlab.sim_core.schema import dump_for_key
 from quorumlab.sim_core.settings.metrics.meanings import Metric
 from quorumlab.sim_core.user_models.binder import ExternalBinder, expect_usable_parameters
 from quorumlab.sim_core.user_models.binding.given_seeds import ExternalSeed
-from quorumlab.sim_core.user_models.binding.trials.table_sizes import ExternalRecording
 from quorumlab.sim_core.user_models.process.pool import loaded_model_of
 from quorumlab.sim_core.user_models.reuse.frozen import (
     SOURCE_KEYS,
@@ -67,6 +66,7 @@ from quorumlab.sim_core.user_models.settings.external import (
     name_of,
 )
 from quorumlab.sim_core.user_models.settings.intervention import SECTION
+from quorumlab.sim_core.user_models.settings.stamp import has_current_stamp
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.running.run import ExternalRun
@@ -102,7 +102,6 @@ class External(
     Hashing,
     ExternalBranching,
     ExternalProvenance,
-    ExternalRecording,
     ExternalSeed,
 ):
     """A user's function, class, command or program."""
@@ -118,6 +117,11 @@ class External(
     first_checkpoint_seconds = FIRST_CHECKPOINT_SECONDS
     is_first_step_slow = False
     rehearses_every_step = True
+    may_return_tables = True
+
+    def has_chosen_data(self, settings: ExternalSettings) -> bool:
+        """Return whether `collect.keep` is set, or cannot be because an earlier release has begun the runs."""
+        return settings.collect.keep is not None or not has_current_stamp(vars(settings))
 
     def version(self) -> str:
         """Return the protocol version. The hash of the model's code is part of its settings."""

@@ -25,7 +25,6 @@ from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings.metrics.meanings import as_json
-from quorumlab.tasks.guards.disk_space import note_on_tables, without_result
 from quorumlab.tasks.history.name_use import Way, use_of_name
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
@@ -49,10 +48,7 @@ def register(session: Session, plan: Plan) -> Plan:
     _await_turn(session)
     if len(plan.runs) >= MANY_RUNS:
         session.listener.stage(f"entering {len(plan.runs):,} runs in the ledger")
-    table_note = ""
     project = Project.of(load_model(config.model))
-    if any(map(project.may_have_tables, plan.configs)):
-        table_note = note_on_tables(config, without_result(ledger, plan))
     use = use_of_name(ledger, plan, config, may_start_over=False)
     if use.goes_back:
         go_back(ledger, plan.name)
@@ -79,8 +75,6 @@ def register(session: Session, plan: Plan) -> Plan:
     write_plan(session, plan, existing, replaced=use.existing if use.way == Way.REPLACE else None)
     for note in (*reuse_notes, *project.notes_after_registering(ledger, plan.name)):
         session.note(note)
-    if table_note:
-        session.note(f"tables   {table_note}")
     return plan
 
 

@@ -19,6 +19,9 @@ from quorumlab.flows.terminal.activity import say_what_is_shared
 from quorumlab.sim_core.answers.distributions import column_in_words, factor_in_words
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
+from quorumlab.sim_core.ledger.run_queries import parts_of
+from quorumlab.sim_core.ledger.stored_runs.attempts import attempts_at
+from quorumlab.sim_core.ledger.stored_runs.choice import with_result
 from quorumlab.sim_core.methods.choice import narrator_of, planner_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.binder import binder_of
@@ -32,7 +35,7 @@ from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.scheduling.single_runs import first_runs_of, may_run_once
-from quorumlab.tasks.guards.disk_space import free_bytes, note_on_tables, without_result
+from quorumlab.tasks.guards.large_data import free_bytes
 
 DESCRIBED_POINTS = 4
 NOTABLE_MB = 200
@@ -73,14 +76,12 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         if is_once:
             plan = first_runs_of(plan)
             missing = _missing_runs(config, plan)
-        tables = note_on_tables(config, missing)
         totals = estimate(config, plan, missing, trials, measure_storage(trials), usage.peak_rss_mb)
         lines = [
             *_plan_lines(config, plan, len(missing)),
             *([_note_on_one_run(config)] if is_once else []),
             *_data_lines(config, trials),
             *_model_lines(config, plan, trials),
-            *(Note("tables", text) for text in filter(None, [tables])),
             *_trial_lines(plan, trials),
             *_cost_lines(totals, is_complete=all(trial.segments for trial in trials.values())),
             *_shortage_warnings(totals, config),
@@ -109,8 +110,12 @@ def _missing_runs(config: ExperimentConfig, plan: Plan) -> PlannedRuns:
     """Return the planned runs that no experiment in the workspace has finished yet."""
     if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
         return plan.runs
-    with opened(config.workspace) as (_, ledger):
-        return without_result(ledger, plan)
+    finished: set[str] = set()
+    with opened(config.workspace) as (_, ledger), ledger.reading() as connection:
+        for specs in parts_of(run.spec for run in plan.runs):
+            found = attempts_at(connection, plan.name, specs)
+            finished.update(s.run_key for s in specs if with_result(s, found.get(s.run_key, ())))
+    return plan.runs.without(finished)
 
 
 def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Note]:

@@ -16,8 +16,10 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.retention import size_of
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.records.stored import array_file, arrays_of
+from quorumlab.sim_core.runs.files.run_files import PRINTED
+from quorumlab.sim_core.runs.records.stored import arrays_of
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 
 MEASURABLE_BYTES = 256 * 1024
@@ -67,13 +69,16 @@ def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
         n_copies = n_copies + n_more
         growth = _ledger_bytes(ledger) - before
     checkpoints = (_checkpoint_bytes(ledger) - checkpoints_before) / n_copies
-    files = sum(len(content) for segment in trial.segments for content in segment.files.values())
-    outputs = [output for segment in trial.segments for output in segment.outputs]
-    large = {name for segment in trial.segments for name in segment.large_files}
-    files += sum(output.size for output in outputs if output.stored_name in large)
-    arrays = (each for s in trial.segments for each in arrays_of(s.details).items())
-    files += sum(array.n_bytes for name, array in arrays if array_file(name, ()) in large)
+    files = sum(map(_file_bytes, trial.segments))
     return Stored(growth / n_copies / trial.share, checkpoints + trial.part_bytes + files)
+
+
+def _file_bytes(segment: Segment) -> int:
+    """Return the size of a run's outputs, arrays and tables, and of what it has printed."""
+    outputs = sum(output.size for output in segment.outputs)
+    arrays = sum(array.n_bytes for array in arrays_of(segment.details).values())
+    tables: int = segment.details.get("table_bytes", 0)
+    return outputs + arrays + tables + len(segment.files.get(PRINTED, b""))
 
 
 def store_copies(ledger: Ledger, trial: TriedRun, n_copies: int, config: dict[str, Any]) -> str:

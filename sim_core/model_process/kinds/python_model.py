@@ -90,7 +90,7 @@ from ..reading.text import ResultFile, read_printed
 from ..seed_notes import NOTES
 from ..trials.end import try_to_end
 from ..trials.own_way import run_own_way
-from ..trials.trial import sample_tables, try_out
+from ..trials.trial import try_out
 from .gathering import gathered
 from .recorded_defaults import without_computed
 
@@ -305,8 +305,6 @@ class PythonModel:
             elif task == "end":
                 found = try_to_end(stepper, request["steps"], may_get_flag=request["may_get_flag"])
                 yield {"done": True, "found": found}
-            elif task == "sample":
-                yield sample_tables(stepper, request["steps"]) | {"done": True}
             else:
                 stepper.reporters = self._reporters(adapter, request)
                 stepper.reporters.take_parameters(partial(adapter.value_of, request=request))

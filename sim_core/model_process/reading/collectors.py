@@ -171,6 +171,11 @@ class Collector:
         """The names of its reporters of the model and of all agents."""
         return {*self.collector.model_vars, *getattr(self.collector, "agent_reporters", ())}
 
+    @property
+    def has_agents(self) -> bool:
+        """Whether the collector has recorded agents."""
+        return any(_agent_tables(self.collector))
+
     def before_step(self) -> None:
         """Remember how much has been collected."""
         self.mark = self._mark()

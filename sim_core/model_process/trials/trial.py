@@ -1,4 +1,4 @@
-"""Take a model's first steps, to see what its `running` is, when it collects, and how much.
+"""Take a model's first steps, to see what its `running` is, and when it collects.
 
 Whether a model collects before or after its work decides how its metrics are read (see
 `reading/collectors.py`). For each collector, `_Order` reads the reporters before and after a step,
@@ -19,27 +19,21 @@ the model changes a file outside its private copy, or starts a program that migh
 
 from __future__ import annotations
 
-import time
 from contextlib import ExitStack
 from typing import Any
 
 from ..calling.stepping import Stepper
 from ..calling.stopping import has_stopped, is_boolean, stop_flag_of
 from ..hooks import before_call
-from ..messages import Response
 from ..protocol import Values
 from ..reading.attributes import optional
-from ..reading.collections_log import notes_of
 from ..reading.collectors import (
     Collector,
-    collectors_of,
     mesa_count,
     numbers_of,
     random_state,
 )
-from ..reading.kept_tables import keep
 
-SAMPLE_SECONDS = 0.1
 # A model with collectors takes at least `LEAST_STEPS`, and goes on while it is unclear when it
 # collects.
 LEAST_STEPS = 5
@@ -75,23 +69,10 @@ def _first_look(
         "source": stepper.source,
         "metrics": list(names),
         "collects_initial_state": any(each.collects_initial_state for each in orders),
+        "has_agent_table": any(each.collector.has_agents for each in orders),
         "collects": {each.collector.name: each.timing for each in orders},
         "changed_later": sorted({name for each in orders for name in each.changed_later}),
     }
-
-
-def sample_tables(stepper: Stepper, horizon: int) -> Response:
-    """Return the tables of the first steps with all their collections, and the number of these steps."""
-    stepper.every = 1
-    end = time.monotonic() + SAMPLE_SECONDS
-    while stepper.running and stepper.length < min(horizon, LEAST_STEPS):
-        stepper.step()
-        if time.monotonic() > end:
-            break
-    collectors = collectors_of(stepper.model).values()
-    n_collected = max((len(notes_of(each)["steps"]) for each in collectors), default=stepper.length)
-    keep(stepper.report, stepper.tables())
-    return {"records": stepper.report.records, "length": stepper.length, "collections": n_collected}
 
 
 def _kind_of_running(model: Any) -> str | None:

@@ -35,7 +35,7 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_process.messages import Description, Request
 from quorumlab.sim_core.system.machine.operating_system import can_fork
 
-LIKE_RUNS = ("trial", "sample", "end", "short_run", "spell", "compose")
+LIKE_RUNS = ("trial", "end", "short_run", "spell", "compose")
 """The tasks that leave no more in a process than a run does, so that `reimport` can undo them."""
 
 

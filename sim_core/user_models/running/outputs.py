@@ -67,6 +67,7 @@ class Collected:
     large_files: dict[str, FilePlace] = field(default_factory=dict)
     outputs: tuple[Output, ...] = ()
     warnings: list[Doubt] = field(default_factory=list)
+    table_bytes: int = 0
 
     def add_tables(self, tables: Mapping[str, str]) -> None:
         """Add the tables that the model holds, as far as they fit."""
@@ -93,6 +94,7 @@ class Collected:
             file = table_file(name, records)
             described[name] = arrow.describe(table, encoded["last_step"])._asdict()
             content = arrow.as_parquet(table)
+            self.table_bytes += len(content)
             if len(content) <= MAX_SMALL_BYTES:
                 self.files[file] = content
             else:

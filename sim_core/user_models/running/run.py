@@ -383,6 +383,7 @@ class ExternalRun(SeparateProcess):
             details["arrays"] = collected.add_arrays(arrays, aside)
         if records := done.pop("records", None):
             details["tables"] = collected.add_records(records, self._replicate.number, aside)
+            details["table_bytes"] = collected.table_bytes
         if earlier := done.get("last_collected"):
             details["last_collected"] = {
                 stored_name(name): value for name, value in earlier.items()

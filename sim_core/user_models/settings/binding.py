@@ -74,6 +74,7 @@ class FirstLook(Frozen):
     """Whether the model has a boolean `running`, with which it may end a run. None in older trials."""
     collects_initial_state: bool = Field(default=False, exclude_if=not_)
     """Whether the first step collects before any change, and then collects again."""
+    has_agent_table: bool = Field(default=False, exclude_if=not_)
 
     @property
     def is_clear(self) -> bool:

@@ -50,9 +50,16 @@ def binding_lines(settings: ExternalSettings, binding: Binding) -> list[tuple[st
     files = [*filter(None, [settings.parameter_file]), *settings.templates]
     if files:
         lines.insert(1, ("edited", f"{listed(files)}, in a copy for each run"))
+    if settings.collect.every is None and _has_agent_table(settings, binding):
+        lines.append(("agents", "only the last step is kept; for all, set collect.every=1"))
     if settings.intervention:
         lines.append((CHANGE, _change(settings)))
     return lines
+
+
+def _has_agent_table(settings: ExternalSettings, binding: Binding) -> bool:
+    is_asked = any("agents." in name for name in settings.collect.attributes)
+    return binding.trial is not None and (binding.trial.has_agent_table or is_asked)
 
 
 def _change(settings: ExternalSettings) -> str:

@@ -7,13 +7,12 @@ A signature does not tell everything, so the model is executed too:
    whether its attribute `running` says when it ends. `user_models/binding/detect.py` decides from what they show.
 2. `intervention.py` makes the model once, and tries the assignments of an intervention.
 3. `reporters.py` makes a short run with the reporters of `collect.reporters`.
-4. `table_sizes.py` takes a few steps to estimate the size of the runs' tables.
-5. `seeds.py` begins a few runs, to see whether replicates would share a seed.
-6. `ends.py` refuses a model whose end is unclear, and with `own_way.py` one whose `run()` differs.
-7. During the experiment, `check.py` repeats one run in an independent way, and warns if it differs. It
+4. `seeds.py` begins a few runs, to see whether replicates would share a seed.
+5. `ends.py` refuses a model whose end is unclear, and with `own_way.py` one whose `run()` differs.
+6. During the experiment, `check.py` repeats one run in an independent way, and warns if it differs. It
    also has that run repeated with and without its reporters.
 
-The first six are *protected*: the model is stopped before it changes a file outside its private
-copy. If the model fails in the first five, the experiment still starts, since the runs will show a true failure
+The first five are *protected*: the model is stopped before it changes a file outside its private
+copy. If the model fails in the first four, the experiment still starts, since the runs will show a true failure
 with a full error. The side of the model's process is in `model_process/trials`.
 """

@@ -194,30 +194,27 @@ def test_extension_has_the_rows_of_an_undisturbed_run():
     assert list(owners["age"]) == list(owners["step"]) == [0, 3, 6, 8] * 2
 
 
-@pytest.mark.nightly
-def test_tables_that_exceed_the_disk_are_refused_before_any_run(monkeypatch):
-    usage = shutil.disk_usage(".")._replace(free=20_000)
-    monkeypatch.setattr("quorumlab.tasks.guards.disk_space.shutil.disk_usage", lambda _: usage)
-    settings = (*MODEL, "parameters.people=200", "simulation.steps=100")
-    done = attempt(*settings, "collect.every=1", "experiment.name=large")
+def test_tables_that_exceed_the_disk_are_refused_after_the_first_run(monkeypatch):
+    monkeypatch.setattr("quorumlab.tasks.guards.large_data.free_bytes", lambda _: 10**6)
+    settings = (*MODEL, "parameters.people=200", "simulation.steps=100", "collect.every=1")
+    done = attempt(*settings, "experiment.replicates=1000", "experiment.name=large")
     assert done.code == 2
-    assert "20.0 kB free" in done.err
-    assert "large" not in call("status").out
-    ran(*settings, re.search(r"collect\.every=-?\d+", done.err)[0], name="large")
+    assert re.search("for their tables, but .* 1.0 MB free.*collect.every", done.err, re.DOTALL)
 
 
-def test_tables_that_exceed_the_disk_unless_runs_end_early_get_a_note(monkeypatch):
-    usage = shutil.disk_usage(".")._replace(free=20_000)
-    monkeypatch.setattr("quorumlab.tasks.guards.disk_space.shutil.disk_usage", lambda _: usage)
-    done = attempt(*MODEL, "parameters.people=200", "simulation.steps=50", "--dry-run")
-    assert "unless runs end early, but only 20.0 kB are free" in " ".join(done.out.split())
-
-
-def test_table_beyond_the_limit_of_a_run_is_refused_before_any_run():
-    settings = ("parameters.people=2000", "simulation.steps=20000", "collect.every=1")
-    done = attempt(*MODEL, *settings, "--dry-run")
+def test_table_beyond_the_limit_of_a_run_stops_the_experiment(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    small_limit = """
+import sys
+for name, module in list(sys.modules.items()):
+    if name.endswith(".kept_tables"):
+        module.MAX_TABLE_BYTES = 2_000
+"""
+    Path("m.py").write_text(TOWN + small_limit)
+    settings = (*MODEL, "parameters.people=200", "simulation.steps=5", "collect.every=1")
+    done = attempt(*settings, "experiment.replicates=1000")
     assert done.code == 2
-    assert "times as large as the limit for a run" in done.err
+    assert re.search(r"collect.every: The table \w+ is not kept", done.err)
 
 
 @pytest.mark.nightly
