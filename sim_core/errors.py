@@ -127,7 +127,7 @@ class WorkspaceInUse(WorkspaceError):
 
 
 class ExperimentConflict(UserError):
-    """A different experiment with this name already exists."""
+    """Another command or job is using the experiment."""
 
 
 class ServiceUnavailable(QuorumlabError):

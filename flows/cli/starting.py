@@ -31,7 +31,7 @@ def launch_and_print(
     from quorumlab.sim_core.system.folders.workspace import Workspace
 
     console = Console(stderr=bool(document), highlight=False)
-    name, failure = launch_study(config, points, console, may_ask=True, waits=bool(document))
+    name, failure = launch_study(config, points, console, waits=bool(document))
     folder = Workspace(config.workspace.expanduser().absolute()).experiment(name)
     if document and (folder / document).is_file():
         Console().print_json((folder / document).read_text("utf-8"))

@@ -124,10 +124,7 @@ def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[Expe
     if run_name is None or config.experiment.name is not None:
         yield config
     elif (earlier := experiment_of_earlier_try()) is not None:
-        # If the model was edited before a retry, the results of the previous attempt are kept under
-        # another name.
-        section = config.experiment.model_copy(update={"name": earlier, "keep_old": True})
-        yield config.model_copy(update={"experiment": section})
+        yield with_name(config, earlier)
     else:
         with free_name(config.workspace, run_name) as name:
             if name != run_name:

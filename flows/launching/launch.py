@@ -60,7 +60,7 @@ from quorumlab.flows.services.prefect.server import begin_server, has_lasting_se
 from quorumlab.flows.slurm.job_choice import is_for_slurm
 from quorumlab.flows.stored.failed_extension import ExtensionFailed
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
+from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.model_interface.binder import binder_of
 from quorumlab.sim_core.model_interface.registry import load_model
@@ -82,7 +82,6 @@ from quorumlab.tasks.stages.plan import plan_experiment
 if TYPE_CHECKING:
     from quorumlab.flows.slurm.jobs import Job
 
-KEEP_OLD = "Keep it under a dated name, and run again?"
 Naming = Callable[[ExperimentConfig, Plan], str | None]
 """A function that returns a name for a planned experiment, or None to keep the plan's name."""
 _said: set[str] = set()
@@ -114,7 +113,6 @@ def prepare(
     points: Sequence[Point],
     *,
     naming: Naming = name_apart,
-    may_ask: bool = False,
     say: Say | None = None,
 ) -> NamedPlan:
     """Plan and name an experiment, and run all checks that are possible before writing anything.
@@ -123,8 +121,6 @@ def prepare(
         config: The configuration of the experiment.
         points: The points to run.
         naming: Chooses the name of the planned experiment.
-        may_ask: Whether the user may be prompted when a different experiment already has this name.
-            The prompt offers to keep the old experiment under a dated name.
         say: Tells the user that a stored run is repeated (`flows/launching/runs_check.py`). Without it, none is.
 
     Raises:
@@ -137,31 +133,19 @@ def prepare(
         from quorumlab.sim_core.user_models.reuse.continuing import continued
 
         config = continued(config, points)
-    named = _checked_plan(config, points, naming, may_ask=may_ask)
+    named = _checked_plan(config, points, naming)
     if say is None or not (changes := renewals(named, say)):
         return named
     config, points = with_renewals(config, points, changes)
-    if config.experiment.name is not None and named.use and named.use.existing:
-        config = keeping_old(config)
-    return _checked_plan(config, points, naming, may_ask=may_ask)
+    return _checked_plan(config, points, naming)
 
 
-def _checked_plan(
-    config: ExperimentConfig, points: Sequence[Point], naming: Naming, *, may_ask: bool
-) -> NamedPlan:
+def _checked_plan(config: ExperimentConfig, points: Sequence[Point], naming: Naming) -> NamedPlan:
     plan = plan_experiment(config, points)
     if config.tracking.kind != "off":
         tracking_address(config.tracking, config.workspace)
         expect_callers_place(config.tracking, config.workspace)
-    name = naming(config, plan)
-    try:
-        named = name_plan(config, points, plan, name)
-    except ExperimentConflict as error:
-        from quorumlab.flows.terminal.questions import agrees
-
-        if not (may_ask and agrees(error.problem, KEEP_OLD)):
-            raise
-        named = name_plan(keeping_old(config), points, plan, name)
+    named = name_plan(config, points, plan, naming(config, plan))
     if has_all_results(named):
         return replace(named, is_complete=True)
     expect_same_variables(named)
@@ -176,18 +160,11 @@ def _checked_plan(
     return named
 
 
-def keeping_old(config: ExperimentConfig) -> ExperimentConfig:
-    """Return a configuration with `experiment.keep_old=true`."""
-    section = config.experiment.model_copy(update={"keep_old": True})
-    return config.model_copy(update={"experiment": section})
-
-
 def launch_study(
     config: ExperimentConfig,
     points: Sequence[Point],
     console: Console | None = None,
     *,
-    may_ask: bool = False,
     terminal: Terminal | None = None,
     waits: bool = True,
     as_submitted: Mapping[str, Any] | None = None,
@@ -198,7 +175,6 @@ def launch_study(
         config: The configuration of the experiment.
         points: The points to run.
         console: The console for output. It is used only if `terminal` is not given.
-        may_ask: Whether the user may be asked about a name conflict. See `prepare`.
         terminal: Shows the progress and the answer.
         waits: If false, return as soon as SLURM has accepted the job.
         as_submitted: The original values of any settings that a SLURM job has adapted to its nodes.
@@ -217,9 +193,7 @@ def launch_study(
         with accepting_snapshot() if is_for_slurm(config) else nullcontext():
             say = (terminal or Terminal(console or Console(highlight=False))).note
             # A job of SLURM checks the stored runs itself, on the machine that is to simulate.
-            named = prepare(
-                config, points, may_ask=may_ask, say=None if is_for_slurm(config) else say
-            )
+            named = prepare(config, points, say=None if is_for_slurm(config) else say)
             job = None
             if is_for_slurm(config):
                 from quorumlab.flows.slurm.submit import submit

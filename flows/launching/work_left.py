@@ -18,7 +18,7 @@ from quorumlab.tasks.stages.name import NamedPlan
 
 STEER_NO_ROUND: dict[str, Any] = {
     **dict.fromkeys(("figures", "titles", "output", "tracking", "orchestrator", "workspace"), True),
-    "experiment": {"name", "keep_old"},
+    "experiment": {"name"},
 }
 """The settings that no method reads when it chooses its next round."""
 

@@ -10,18 +10,17 @@ from quorumlab.flows.config.parse.hydra_errors import explained
 from quorumlab.flows.config.parse.override import parse
 from quorumlab.flows.config.parse.refusals import refuse_hostile
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
-from quorumlab.sim_core.text.messages import shown
+from quorumlab.sim_core.text.messages import shortened, shown
 
 ACCEPTED = re.compile(
     r"experiment\.(replicates|seeds|until(\.\w+)?)|simulation\.steps|calibrate\.runs"
     r"|(executor|orchestrator)(\.\w+)?|limits\.\w+"
 )
 STEPS = "simulation.steps"
-INSTEAD = "Use quorumlab run with another experiment.name"
+INSTEAD = "Use quorumlab run instead"
 
 
 def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
@@ -51,11 +50,16 @@ def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
 
 
 def extended(
-    config: ExperimentConfig, points: Sequence[Point], keys: dict[str, Any]
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    keys: dict[str, Any],
+    *,
+    has_run_once: bool = False,
 ) -> tuple[ExperimentConfig, list[Point]]:
     """Return a stored experiment's settings and points with the overrides `keys` applied.
 
-    `keys` is the result of `read_keys`.
+    `keys` is the result of `read_keys`. `has_run_once` says that the default number of replicates
+    stands for a single run, so that any number extends the experiment.
 
     Raises:
         ConfigurationError: a value is invalid, or would not extend the experiment.
@@ -66,19 +70,26 @@ def extended(
         del values["experiment"]["replicates"]
     if "experiment.replicates" in keys:
         values["experiment"].pop("has_default_replicates", None)
-    keeps_old = continuation_of(config).starts_over_when_extended
-    for key, value in {"experiment.keep_old": keeps_old, **keys}.items():
+    for key, value in keys.items():
         _set_dotted_key(values, key, value)
     grown = config.with_settings(_with_chosen_steps(values) if STEPS in keys else values)
     before = config.experiment
     after = grown.experiment
     if before.until is not None and after.until is None:
         raise ConfigurationError(f"{before.name} was run with experiment.until. {INSTEAD}")
-    # The default may stand for a single run. Only the ledger knows, so `Growth` checks that case.
-    has_fewer = after.replicates < before.replicates and not before.has_default_replicates
+    has_fewer = after.replicates < before.replicates and not has_run_once
     if after.until is None and not after.seeds and has_fewer:
         raise ConfigurationError(
             f"{before.name} has {before.replicates} replicates already. Give the new total"
+        )
+    old_seeds = before.seeds or ()
+    if (after.seeds or ())[: len(old_seeds)] != old_seeds:
+        raise ConfigurationError(
+            f"experiment.seeds must begin with {shortened(str(list(old_seeds)))}, in that order"
+        )
+    if grown.calibrate.runs < config.calibrate.runs:
+        raise ConfigurationError(
+            f"{before.name} has calibrate.runs={config.calibrate.runs} already. Give the new total"
         )
     if STEPS not in keys:
         return grown, list(points)

@@ -48,6 +48,7 @@ from quorumlab.sim_core.system.folders.workspace import (
 )
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.history.generated_names import generated_names, with_name
+from quorumlab.tasks.history.stored_replicates import has_run_once
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.stages.plan import plan_experiment
 
@@ -120,6 +121,7 @@ def resume_experiment(
         stored = find_experiment(ledger, name)
         config = stored_config(workspace, name)
         is_simulated = _is_simulated(ledger, stored, config)
+        is_single = bool(keys) and has_run_once(ledger, stored)
     warn = terminal.warn
     from quorumlab.flows.assembly.calibration import change_of_data
 
@@ -137,7 +139,7 @@ def resume_experiment(
 
         config = with_state_of_fit(config)
     if keys:
-        config, points = extended(config, points, keys)
+        config, points = extended(config, points, keys, has_run_once=is_single)
         if config.output.command and (study_overrides := of_the_study(overrides)):
             config = with_more_command(config, ["quorumlab", "resume", name, *study_overrides])
     if keys and is_unnamed and Project.of(stored_model(config.model)).is_current(stored.config):
@@ -176,7 +178,11 @@ def _resume_slurm_job(workspace: Path, name: str, keys: dict[str, Any], console:
             return False
     from quorumlab.flows.recovery.extend import extended
 
-    launch_experiment(*(extended(*job.study(), keys) if keys else job.study()), console=console)
+    config, points = job.study()
+    if keys:
+        is_default = config.experiment.has_default_replicates
+        config, points = extended(config, points, keys, has_run_once=is_default)
+    launch_experiment(config, points, console=console)
     return True
 
 

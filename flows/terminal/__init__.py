@@ -9,7 +9,7 @@ runs ended and where the results are. The answer should fit on one screen, so `t
 and columns from large tables. Warnings are never truncated.
 
 `experiments.py` prints the table of `status`, `errors.py` prints the error of a failed command,
-`activity.py` shows a spinner, and `questions.py` asks the user for confirmation.
+and `activity.py` shows a spinner.
 
 Rich would read a label such as `[red]` as markup, so strings from users are passed through
 `for_terminal`.

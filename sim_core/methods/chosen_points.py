@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.methods.base import STEPS
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.history import stored_round
 from quorumlab.sim_core.methods.planner import Planner
@@ -41,12 +40,10 @@ class ChosenPointsPlanner(Planner):
 class ChosenPointsContinuation(Continuation):
     """Continues with all stored points."""
 
-    size_key = ""
     how_to_go_back = ""  # every command keeps all stored points
-    starts_over_when_extended = True  # points that were chosen on smaller runs must be chosen anew
 
     def conflicts_of_checks(self, judge_otherwise: Callable[[], bool]) -> list[str]:
-        """Refuse other verdicts on the runs, because they would have led to other points."""
+        """Count other verdicts on the runs as a conflict, because they would have led to other points."""
         if judge_otherwise():
             return ["its points were chosen while other runs passed validation.expectations"]
         return []
@@ -62,12 +59,3 @@ class ChosenPointsContinuation(Continuation):
         """The user has given none."""
         del stored
         return []
-
-    def starts_over(self, before: Continuation) -> bool:
-        """Allow more steps, as for any study. The points must then be chosen anew."""
-        is_longer = before.config.simulation.steps < self.config.simulation.steps
-        return (
-            isinstance(before, ChosenPointsContinuation)
-            and is_longer
-            and self.changes(before).keys() == {STEPS}
-        )

@@ -1,14 +1,12 @@
 """Decide whether a command may continue the stored study of its name, and with which runs.
 
-A finished result must not change. So a command may repeat a stored study or add to it, but it may not
-ask for anything that would have led to other runs. `tasks.history.growth` applies the rules that hold
+A finished result must not change. So a command may repeat a stored study or add to it, but it starts
+over if it asks for anything that would have led to other runs. `tasks.history.growth` applies the rules that hold
 for every study, and asks a `Continuation` for those of its kind:
 
 1. `conflicts` and `conflicts_of_checks` say why the two studies are different ones.
 2. If they are the same, `continued` adds the runs that earlier rounds have asked for. Otherwise, the
    first round of the new command would look like a smaller study than the stored one.
-3. If they are different, `starts_over` says whether the stored study makes way without being asked.
-   If it does not, the user gets an error with `advice_on_conflict`.
 
 For example, a calibration with `calibrate.runs=4000` continues one with 2000 runs. With other priors
 it does not, because the priors are part of its `Method.identity`.
@@ -34,13 +32,8 @@ class Continuation:
 
     description: ClassVar[str] = "it is another kind of study"
     """Why a stored study of this kind cannot become one of another kind."""
-    can_add: ClassVar[str] = "points, replicates and steps"
-    size_key: ClassVar[str] = "experiment.replicates"
-    """The key with which `resume` adds runs. Empty if it cannot."""
     how_to_go_back: ClassVar[str] = "run its earlier command again"
     """How to get the result from before points were added. Empty if that is not possible."""
-    starts_over_when_extended: ClassVar[bool] = False
-    """Whether a conflict makes `resume` start over and keep the old results. If not, it refuses."""
 
     def __init__(self, method: Method, planner: Planner) -> None:
         self.method = method
@@ -82,24 +75,6 @@ class Continuation:
         del before, points, rows
         return first
 
-    def starts_over(self, before: Continuation) -> bool:
-        """Return whether a stored study that it conflicts with makes way for it unasked."""
-        del before
-        return False
-
     def given_points(self, stored: Sequence[Point]) -> list[Point]:
         """Return those of the stored points with which the user has started the study."""
         return list(stored)
-
-    def advice_on_conflict(self, name: str, *, has_other_files: bool) -> str:
-        """Say what to do if the name belongs to a study that this one cannot continue."""
-        advice = (
-            f"You can only add {self.can_add}. Change or omit experiment.name, or add "
-            "experiment.keep_old=true to keep the old experiment under a dated name"
-        )
-        if not self.method.traits.explores:
-            advice += " and compare with it"
-        if has_other_files and self.size_key:
-            command = f"quorumlab resume {name} {self.size_key}=N"
-            advice += f". To extend it with the files that it began with: {command}"
-        return advice

@@ -136,9 +136,8 @@ class ExperimentSection(Frozen):
     until: UntilConfig | None = None
     """A stopping rule, by which quorumlab adds replicates as needed. With null, each point gets
     exactly `replicates` runs."""
-    keep_old: bool = False
-    """Set this to reuse the name of an experiment that has other files or settings. quorumlab then
-    keeps the old experiment under a name with its date, and compares the new experiment with it."""
+    keep_old: bool = Field(True, exclude=True, json_schema_extra={"readOnly": True})
+    """Has no effect. Every project that `init` wrote up to 0.9.0 sets it."""
     question: Added[Annotated[str, Field(pattern=r"\S", max_length=300)] | None] = None
     """The study's question in your own words. It becomes the heading of the answer."""
     labels: Added[Annotated[str, Field(min_length=1, max_length=300)] | None] = None
@@ -163,6 +162,15 @@ class ExperimentSection(Frozen):
         most = until.get("maximum") if isinstance(until, dict) else getattr(until, "maximum", None)
         replicates = min(REPLICATES, most) if isinstance(most, int) and most > 0 else REPLICATES
         return given | {"replicates": replicates, "has_default_replicates": True}
+
+    @model_validator(mode="after")
+    def _check_keep_old(self) -> ExperimentSection:
+        if not self.keep_old:
+            raise ValueError(
+                "keep_old=false no longer protects a name: an experiment with other settings gets "
+                "it, and the old one is kept under a dated name. Remove experiment.keep_old"
+            )
+        return self
 
     @model_validator(mode="after")
     def _check_seeds(self) -> ExperimentSection:

@@ -3,8 +3,8 @@
 Users run the same command many times in one workspace, and edit the model in between. A finished
 result must never change unnoticed, but no run should be simulated twice. An experiment may
 therefore be *repeated* or *extended* (more points, replicates or steps) under the same name. Any
-other change is a *conflict*. Either the command is rejected, or the experiment *starts over* and
-the old experiment is kept under a dated name.
+other change is a *conflict*: the experiment *starts over*, and the old experiment is kept under a
+dated name.
 
 1. `generated_names` chooses a name if the user did not give one.
 2. `name_use` decides what to do with the stored experiment of that name. `growth` contains the
@@ -16,8 +16,7 @@ the old experiment is kept under a dated name.
    and `changes` compares them with the new results, on the outcomes that `same_outcomes` chooses.
 
 For example, suppose that `experiment.name=tills` has 5 replicates. If the user repeats the command
-with 10 replicates, it adds 5. With a different seed, the command is rejected. With a different seed
-and `experiment.keep_old=true`, the experiment starts over.
+with 10 replicates, it adds 5. With a different seed, it starts over.
 
 `nights` and `night_verdict` compare the dated experiments of a scheduled study, as a regression
 test. `before_and_now` draws the changes, and `night_pages` and `night_in_mlflow` show the verdict.

@@ -15,10 +15,8 @@ If the plan and the stored experiment have the same key, they have the same runs
 kind of conflict is possible. For example, a stored sweep over `tills=1,2` can grow to
 `tills=1,2,3`. But `tills=2,3` is a conflict, because the answer would silently lose a point.
 
-`check` raises an error for a conflict. `why_start_over` detects the cases in which the stored
-experiment is set aside instead: the current code cannot add to its runs, the user has set
-`experiment.keep_old`, the experiment has failed, or the kind of study allows starting over. The old
-results are kept in all these cases (`start_over`).
+After a conflict, the experiment starts over. So it does if the current code cannot add to the stored
+runs. The old results are kept in both cases (`start_over`).
 """
 
 from __future__ import annotations
@@ -27,14 +25,12 @@ from collections.abc import Sequence
 from functools import cached_property
 from importlib.metadata import version
 
-from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.checks.validation import finished_runs
 from quorumlab.sim_core.ledger.row_checks import label_of, readable_config, stored_points
 from quorumlab.sim_core.ledger.run_queries import count_runs, each_run, has_run, run_of_each_point
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import RUNS, Experiment
-from quorumlab.sim_core.ledger.upkeep.keep_old import FORMER_NAME
 from quorumlab.sim_core.methods.choice import continuation_of, method_of, planner_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.capabilities import PointNames
@@ -54,7 +50,7 @@ DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
 def has_results(ledger: Ledger, existing: Experiment) -> bool:
     """Return False if the experiment failed before its first step or round, otherwise True.
 
-    The name of an experiment without results can be reused.
+    An experiment without results is replaced, and not kept under a dated name.
     """
     if existing.state != State.FAILED:
         return True
@@ -85,23 +81,8 @@ class Growth:
             return plan
         return self._rules.continued(plan, *self._stored, each_run(self._ledger, plan.name))
 
-    def check(self) -> None:
-        """Check that the command only repeats or extends the experiment.
-
-        Raises:
-            ExperimentConflict: the command would change the experiment.
-        """
-        if not self._conflicts:
-            return
-        name = self._first.name
-        files = _changed_files(self._existing, self._config)
-        raise ExperimentConflict(
-            f"experiment {name!r} exists with different settings: {'; '.join(self._conflicts)}",
-            advice=self._rules.advice_on_conflict(name, has_other_files=bool(files)),
-        )
-
-    def why_start_over(self) -> str | None:
-        """Return the reason why the stored experiment must be set aside, or None."""
+    def why_outdated(self) -> str | None:
+        """Return why the current code cannot add to the experiment, or None if it can."""
         existing = self._existing
         config = self._config
         is_same_model = existing.config["model"] == config.model
@@ -110,40 +91,15 @@ class Growth:
             return (
                 f"{existing.name} has the runs of an earlier release, which new runs may not match"
             )
-        if is_same_model and existing.key != self.plan.key and (reason := self._why_outdated()):
-            return reason
-        if self._conflicts and (
-            config.experiment.keep_old or self._follows_failure() or self._method_starts_over()
-        ):
-            return f"{existing.name} exists with different settings: {'; '.join(self._conflicts)}"
+        if is_same_model and existing.key != self.plan.key:
+            return self._why_runs_outdated()
         return None
 
     @cached_property
     def _stored(self) -> tuple[ExperimentConfig, list[Point]]:
         return stored_points(self._existing)
 
-    def _follows_failure(self) -> bool:
-        """Return whether the command follows a failed experiment of the same name.
-
-        This is the case if the stored experiment has failed. It is also the case if this same
-        command failed earlier, and a different command has since replaced that failed experiment.
-        """
-        existing = self._existing
-        command = self._config.output.command
-        if existing.state == State.FAILED:
-            return True
-        former = (
-            e for e in self._ledger.experiments() if e.environment.get(FORMER_NAME) == existing.name
-        )
-        last = next(former, existing)
-        return last.state == State.FAILED and command_of(last) == command != command_of(existing)
-
-    def _method_starts_over(self) -> bool:
-        before = continuation_of(self._stored[0])
-        return self._rules.starts_over(before) and self._conflicts == self._steering_conflicts
-
-    def _why_outdated(self) -> str | None:
-        """Return why the current code cannot add to the experiment, or None if it can."""
+    def _why_runs_outdated(self) -> str | None:
         existing = self._existing
         model = load_model(self._config.model)
         if has_run(self._ledger, existing.name, RUNS.c.model_version != model.version()):
@@ -184,7 +140,8 @@ class Growth:
         return failed_before.keys() != failed_now.keys()
 
     @cached_property
-    def _conflicts(self) -> list[str]:
+    def conflicts(self) -> list[str]:
+        """The reasons why the command neither repeats nor extends the experiment."""
         existing = self._existing
         config = self._config
         if existing.key == self.plan.key:
@@ -214,21 +171,15 @@ def _upgrades(experiment: Experiment) -> str:
     return f" ({', '.join(changes)})" if changes else ""
 
 
-def _changed_files(existing: Experiment, config: ExperimentConfig) -> list[str]:
-    provenance = Project.of(load_model(config.model))
-    return provenance.changed_files(config.workspace, existing.config, config.model_dump())
-
-
 def _input_conflicts(
     existing: Experiment, before: ExperimentConfig, config: ExperimentConfig
 ) -> list[str]:
-    """Describe each change to the inputs that is forbidden in every kind of study."""
+    """Describe each change to the inputs that is a conflict in every kind of study."""
     conflicts = []
-    if files := _changed_files(existing, config):
-        provenance = Project.of(load_model(config.model))
-        are_added = provenance.has_only_added_files(
-            config.workspace, existing.config, config.model_dump()
-        )
+    provenance = Project.of(load_model(config.model))
+    versions = config.workspace, existing.config, config.model_dump()
+    if files := provenance.changed_files(*versions):
+        are_added = provenance.has_only_added_files(*versions)
         advice = "; if the model does not use a file, list it in ignore=[...]" if are_added else ""
         conflicts.append(f"its runs differ in code or data ({listed(files)}{advice})")
     if existing.environment.get("model_version") != load_model(config.model).version():

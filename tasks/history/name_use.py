@@ -1,19 +1,12 @@
 """Decide what a command does with the stored experiment of the same name.
 
 `use_of_name` is the only function that makes this decision. A command calls it before anything
-starts, so that a conflict is reported immediately. The stage `register` calls it again while
-holding the experiment's lock, because another command may have changed the ledger in between.
+starts, to learn what is left to simulate. The stage `register` calls it again while holding the
+experiment's lock, because another command may have changed the ledger in between.
 
 For example, a user has run `experiment.name=rates` with 5 replicates. Repeating the command gives
-`SAME`, and asking for 10 replicates gives `EXTEND`. A different seed is a conflict, unless
-`experiment.keep_old` turns it into `START_OVER`. The module `growth` defines these rules. If the
-stored experiment has failed, the command starts over even without `experiment.keep_old`, because a
-modeller who fixes a mistake repeats the same command, often many times a day.
-
-After a conflict, `prepare` in `flows/launching/launch.py` offers to set `experiment.keep_old`, but only at a
-terminal (`flows/terminal/questions.py`). In a pipe or a scheduled job, nobody would see the
-question. Results must not be renamed without consent, so in those cases the conflict remains an
-error.
+`SAME`, asking for 10 replicates gives `EXTEND`, and a different seed gives `START_OVER`. The module
+`growth` defines these rules.
 """
 
 from __future__ import annotations
@@ -62,11 +55,11 @@ class NameUse:
     """
     reason: str = ""
     """Why the experiment starts over."""
+    is_outdated: bool = False
+    """Whether it starts over because of a change in quorumlab or a library, and not in the study."""
 
 
-def use_of_name(
-    ledger: Ledger, plan: Plan, config: ExperimentConfig, *, may_start_over: bool = True
-) -> NameUse:
+def use_of_name(ledger: Ledger, plan: Plan, config: ExperimentConfig) -> NameUse:
     """Decide how a command's plan relates to the stored experiment of the same name.
 
     This function writes nothing.
@@ -75,10 +68,8 @@ def use_of_name(
         ledger: The workspace's ledger.
         plan: The plan of the command's first round.
         config: The command's configuration.
-        may_start_over: If False, `Way.START_OVER` is never chosen.
 
     Raises:
-        ExperimentConflict: the name belongs to a different experiment.
         ConfigurationError: a new experiment would share the folder of another experiment.
     """
     stored = ledger.experiment(plan.name)
@@ -89,13 +80,15 @@ def use_of_name(
 
     existing = _experiment_to_continue(ledger, stored, plan, config)
     goes_back = existing.key != stored.key
-    is_empty = not has_results(ledger, existing)
-    if is_empty and not planner_of(config).is_identified_by(plan.key, existing.key):
-        return NameUse(Way.REPLACE, plan, existing, goes_back)
     growth = Growth(ledger, existing, plan, config)
-    if may_start_over and not is_empty and (reason := growth.why_start_over()):
-        return NameUse(Way.START_OVER, plan, existing, goes_back, reason)
-    growth.check()
+    if has_results(ledger, existing):
+        if reason := growth.why_outdated():
+            return NameUse(Way.START_OVER, plan, existing, goes_back, reason, is_outdated=True)
+        if growth.conflicts:
+            reason = f"{plan.name} exists with different settings: {'; '.join(growth.conflicts)}"
+            return NameUse(Way.START_OVER, plan, existing, goes_back, reason)
+    elif not planner_of(config).is_identified_by(plan.key, existing.key) or growth.conflicts:
+        return NameUse(Way.REPLACE, plan, existing, goes_back)
     way = Way.SAME if existing.key == growth.plan.key else Way.EXTEND
     return NameUse(way, growth.plan, existing, goes_back)
 

@@ -1,4 +1,4 @@
-"""Start an experiment over if the current code cannot continue it, and rename the old results.
+"""Give the name of a stored experiment to a new one, and keep the old results under a dated name.
 
 `name_use.py` decides that an experiment starts over, and `flows/experiment.py` then calls this
 module.
@@ -14,7 +14,6 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.upkeep.keep_old import keep_old
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.planning.plan import Plan
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.tasks.history.name_use import Way, use_of_name
@@ -27,8 +26,8 @@ class RenamedExperiment:
     name: str
     """The new name of the old experiment."""
     reason: str
-    is_expected: bool = False
-    """Whether the user asked for the rename, or the old experiment had failed."""
+    is_expected: bool
+    """Whether the user has changed the study. Otherwise the rename deserves a warning."""
 
     def __str__(self) -> str:
         return f"{self.reason}, so the experiment starts over. Its earlier results are kept as {self.name}"
@@ -52,9 +51,9 @@ def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperimen
     ledger = Ledger(engine, CheckpointFolder(workspace.checkpoints))
     try:
         use = use_of_name(ledger, plan, config)
-        if use.way != Way.START_OVER or use.existing is None:
+        if use.way != Way.START_OVER:
             return None
-        is_expected = config.experiment.keep_old or use.existing.state == State.FAILED
-        return RenamedExperiment(keep_old(ledger, workspace, plan.name), use.reason, is_expected)
+        dated = keep_old(ledger, workspace, plan.name)
+        return RenamedExperiment(dated, use.reason, is_expected=not use.is_outdated)
     finally:
         ledger.dispose()

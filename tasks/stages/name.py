@@ -55,7 +55,7 @@ def name_plan(
         name: A new name for the experiment. By default the plan keeps its current name.
 
     Raises:
-        UserError: the workspace cannot be used, or the name belongs to a different experiment.
+        UserError: the workspace or the name cannot be used.
     """
     if name is not None:
         config = with_name(config, name)

@@ -15,6 +15,7 @@ from functools import partial
 from itertools import count
 from typing import Any
 
+from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
 from quorumlab.sim_core.ledger.tables import FIRST_CREATED, Experiment
 from quorumlab.sim_core.ledger.upkeep.extensions import earlier_experiment, go_back, keep_earlier
@@ -27,7 +28,7 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings.metrics.meanings import as_json
 from quorumlab.tasks.guards.disk_space import note_on_tables, without_result
 from quorumlab.tasks.guards.large_data import expect_wanted_data
-from quorumlab.tasks.history.name_use import Way, use_of_name
+from quorumlab.tasks.history.name_use import NameUse, Way, use_of_name
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.stages.validate import try_new_expectations
@@ -43,7 +44,7 @@ def register(session: Session, plan: Plan) -> Plan:
     If another command is simulating the same experiment, wait until that command has ended.
 
     Raises:
-        ExperimentConflict: the name already belongs to a different experiment.
+        ExperimentConflict: another command has meanwhile given the name to a different experiment.
     """
     ledger = session.ledger
     config = session.config
@@ -54,7 +55,7 @@ def register(session: Session, plan: Plan) -> Plan:
     project = Project.of(load_model(config.model))
     if any(map(project.may_have_tables, plan.configs)):
         table_note = note_on_tables(config, without_result(ledger, plan))
-    use = use_of_name(ledger, plan, config, may_start_over=False)
+    use = _confirmed_use(session, plan)
     # Runs that are only resumed have been accepted, and their settings cannot change any more.
     is_resumed = use.existing is not None and use.existing.key == plan.key
     if not is_resumed and any(project.may_have_data(c, len(plan.runs)) for c in plan.configs[-1:]):
@@ -63,7 +64,7 @@ def register(session: Session, plan: Plan) -> Plan:
         go_back(ledger, plan.name)
         session.note(f"{plan.name} goes back to what it was before its unfinished extension")
         # The stored rounds have changed.
-        use = use_of_name(ledger, plan, config, may_start_over=False)
+        use = _confirmed_use(session, plan)
     existing = use.existing
     plan = use.plan
     if use.way == Way.REPLACE:
@@ -87,6 +88,17 @@ def register(session: Session, plan: Plan) -> Plan:
     if table_note:
         session.note(f"tables   {table_note}")
     return plan
+
+
+def _confirmed_use(session: Session, plan: Plan) -> NameUse:
+    """Look up the name again. It is too late to start over, since the other command may still read its results."""
+    use = use_of_name(session.ledger, plan, session.config)
+    if use.way == Way.START_OVER:
+        raise ExperimentConflict(
+            f"another command has just used this name, and {use.reason}",
+            advice="Repeat your command to keep that experiment under a dated name, or change experiment.name",
+        )
+    return use
 
 
 def _await_turn(session: Session) -> None:

@@ -77,10 +77,10 @@ OPEN_SECTION = re.compile(
 )
 """Sections whose keys Hydra does not know, because users choose them or the default is null."""
 NOT_IN_CONF = re.compile(
-    r"experiment(\.|=\{(.*,)?\s*)title\s*[=:]|optimise(\.|=\{(.*,)?\s*)choices\s*[=:.]|within=|after_end="
+    r"experiment(\.|=\{(.*,)?\s*)(title|keep_old)\s*[=:]|optimise(\.|=\{(.*,)?\s*)choices\s*[=:.]|within=|after_end="
 )
 """An override of a setting that `conf/` leaves out, because quorumlab usually fills it in,
-or because a plug-in may have a setting of that name."""
+because it has no effect, or because a plug-in may have a setting of that name."""
 _now_values: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""
 _cached_files: list[object] = []

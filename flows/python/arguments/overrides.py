@@ -26,7 +26,6 @@ from quorumlab.flows.python.arguments.parameters import Parameters
 from quorumlab.flows.python.copying.earlier_runs import Place
 from quorumlab.flows.python.copying.model_file import POLICIES
 from quorumlab.flows.python.copying.ways import way_to_the_runs
-from quorumlab.flows.python.notebook.kernel import is_in_cells
 from quorumlab.flows.python.reading.load_results import chosen_workspace
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import model_names
@@ -146,11 +145,6 @@ class Arguments:
         changes = list(change.rows(policy_locations))
         rows = [[*row, *change_row] for row in rows for change_row in changes]
         self.parts = [row_parts for row_parts in parameters.parts for _ in changes]
-        # A notebook cell is run again after each edit, with the same experiment name. A command
-        # would reject that name as taken, but here the earlier experiment is renamed instead.
-        is_edited_often = self.settings["name"] is not None and is_in_cells()
-        if is_edited_often:
-            setting_overrides.append("experiment.keep_old=true")
         user_overrides = [override for override in self.overrides if override not in SWEEP_FLAGS]
         return [
             *self._orchestrator(),

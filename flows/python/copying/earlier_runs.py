@@ -2,9 +2,8 @@
 
 The runs can import a script's model from several kinds of file, called *forms* (see `Form`).
 An edit of the script can change which form is chosen. The run key depends on the form, so
-runs of one form are never reused for another. `ways.py` uses the stored forms for two purposes. If
-the old form gives the same results, the experiment is continued in that form. Otherwise the old
-experiment is renamed, so that the call does not fail because its name is taken.
+runs of one form are never reused for another. So `ways.py` continues an experiment in its stored
+form, if that gives the same results.
 """
 
 from __future__ import annotations

@@ -158,14 +158,7 @@ class _ScriptWays:
         return self._import_top_level()
 
     def _copy_model(self, file: ModelFile) -> Way:
-        way = _use_model_file(self.model, file, self.files)
-        return self._making_way(way, Form.of(file.text))
-
-    def _making_way(self, way: Way, form: Form) -> Way:
-        """Rename the stored experiment if it has another form. Its name would be rejected as taken."""
-        if self._stored.get(self.place.experiment, form) is not form:
-            way.overrides.append("experiment.keep_old=true")
-        return way
+        return _use_model_file(self.model, file, self.files)
 
     def _copy_if_complete(self) -> Way | None:
         """Copy the model, or return None if that fails or would lose a top-level side effect."""
@@ -208,14 +201,12 @@ class _ScriptWays:
             )
         except ConfigurationError, FileWriteError:  # importing the script needs no file
             return self._import_script()
-        return self._checked_import(way, Form.TOP_LEVEL)
+        return self._checked_import(way)
 
     def _import_script(self) -> Way:
-        return self._checked_import(
-            Way(model_overrides(self.model, self.script.program)), Form.SCRIPT
-        )
+        return self._checked_import(Way(model_overrides(self.model, self.script.program)))
 
-    def _checked_import(self, way: Way, form: Form) -> Way:
+    def _checked_import(self, way: Way) -> Way:
         script = self.script
         if script.doubts:
             file = script.script.path.name
@@ -223,7 +214,7 @@ class _ScriptWays:
         # A call of the model above the guard is repeated by each import.
         if state := History(script.cells, self.model, [script.top_level]).left_state:
             raise refusal_of_left_state(sorted({change.label for change in state}))
-        return self._making_way(way, form)
+        return way
 
     @cached_property
     def _file(self) -> ModelFile:

@@ -23,11 +23,6 @@ def is_in_kernel() -> bool:
     return hasattr(running_shell(), "kernel")
 
 
-def is_in_cells() -> bool:
-    """Return whether the caller is a Jupyter or marimo cell, which users often run again."""
-    return is_in_kernel() or hasattr(sys.modules["__main__"], "__marimo__")
-
-
 @contextmanager
 def brief_errors() -> Iterator[None]:
     """Make a notebook show only the message of an expected error, without a traceback."""

@@ -33,7 +33,7 @@ _REMOVED = {
     "cache": "compress memory_mb ttl_seconds warm_up warm_up_seconds",
     "checkpoint": "compress keep",
     "executor": "shard_runs",
-    "experiment": "fork",
+    "experiment": "fork keep_old",
     "ledger": "attempts flush_seconds pool_recycle_seconds replica_url slow_query_seconds",
     "limits": "max_flows max_nodes max_steps",
     "logging": "backups console file max_mb sample",

@@ -9,7 +9,7 @@ from sqlalchemy import Connection, select
 
 from quorumlab.sim_core.errors import ExperimentConflict, FileWriteError
 from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.ledger.experiment_locks import is_at_work
+from quorumlab.sim_core.ledger.experiment_locks import is_at_work, present
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENTS, Experiment
 from quorumlab.sim_core.ledger.upkeep.extensions import (
@@ -36,13 +36,20 @@ def keep_old(ledger: Ledger, workspace: Workspace, name: str) -> str:
         UserError: there is no such experiment, or a process is working on it.
         FileWriteError: its folder cannot be renamed.
     """
-    experiment = find_experiment(ledger, name)
-    if is_at_work(ledger.engine, name):
-        raise ExperimentConflict(
-            f"experiment {name!r} is still running. Wait for it, or change experiment.name"
-        )
+    is_in_use = is_at_work(ledger.engine, name)
+    with present(ledger.engine, name) as locks:
+        # With the turn, no command can begin to simulate the experiment while it is renamed.
+        if is_in_use or not locks.take_turn():
+            raise ExperimentConflict(
+                f"experiment {name!r} is still running with other settings or files. "
+                "Wait for it, or change experiment.name"
+            )
+        return _rename_with_folder(ledger, workspace, find_experiment(ledger, name))
+
+
+def _rename_with_folder(ledger: Ledger, workspace: Workspace, experiment: Experiment) -> str:
     dated = _dated_name(ledger, workspace, experiment)
-    folder = workspace.experiment(name)
+    folder = workspace.experiment(experiment.name)
     try:
         if folder.exists():  # first, so that the next experiment can never write into it
             rename(folder, workspace.experiment(dated))

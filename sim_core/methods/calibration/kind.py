@@ -35,11 +35,9 @@ class CalibrationContinuation(Continuation):
     """A calibration may get more runs."""
 
     description = "it is a calibration"
-    can_add = "runs"
-    size_key = "calibrate.runs"
 
     def conflicts(self, before: Continuation) -> list[str]:
-        """Refuse fewer runs too."""
+        """Count fewer runs as a conflict too."""
         conflicts = super().conflicts(before)
         had = before.planner.most_replicates
         if not conflicts and had > self.planner.most_replicates:

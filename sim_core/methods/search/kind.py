@@ -52,7 +52,6 @@ class SearchContinuation(ChosenPointsContinuation):
     """A search may get more trials."""
 
     description = "it is a search"
-    can_add = "trials"
 
     def changes(self, before: Continuation) -> dict[str, Any]:
         """Add the settings of the groups' choices. A later release may have given them more keys."""

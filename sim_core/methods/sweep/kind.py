@@ -26,7 +26,7 @@ class SweepContinuation(Continuation):
     description = "it is a sweep"
 
     def conflicts(self, before: Continuation) -> list[str]:
-        """Refuse fewer replicates too."""
+        """Count fewer replicates as a conflict too."""
         conflicts = super().conflicts(before)
         had = before.config.experiment.replicates
         if not conflicts and had > self.config.experiment.replicates:

@@ -98,10 +98,6 @@ if sys.platform == "win32":
         """Return whether the shell has started a process together with this one. Windows does not tell."""
         return False
 
-    def is_in_foreground() -> bool:
-        """Return whether this process may read from its terminal."""
-        return True
-
     def niceness() -> int:
         """Return by how much this process gives way to others, on the scale of `nice`."""
         classes = {psutil.BELOW_NORMAL_PRIORITY_CLASS: 10, psutil.IDLE_PRIORITY_CLASS: 19}
@@ -164,13 +160,6 @@ else:
     def is_in_own_pipeline(pid: int) -> bool:
         """Return whether the shell has started a process together with this one."""
         return os.getpgid(pid) == os.getpgrp()
-
-    def is_in_foreground() -> bool:
-        """Return whether this process may read from its terminal."""
-        try:
-            return os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp()
-        except OSError:  # stdin is not the controlling terminal of this process
-            return True
 
     def niceness() -> int:
         """Return by how much this process gives way to others, on the scale of `nice`."""

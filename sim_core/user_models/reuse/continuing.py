@@ -3,7 +3,7 @@
 Most outputs are hidden from the next version (`versions/written.py`), but some change it all the same: a
 new folder `results/`, or a `state.json` that the model reads and then rewrites. Suppose that a sweep of
 such a model is interrupted after it has delivered `state.json`, and the user repeats the command. Today's
-version differs from the experiment's, so the command would be refused, or would deliver everything twice.
+version differs from the experiment's, so the command would start over, and deliver everything twice.
 
 So the driver looks for an experiment that the command repeats or extends, and compares the two versions.
 If every difference is something that quorumlab itself has delivered (`versions/delivering/pending.py`), the command

@@ -262,7 +262,7 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
         if self.seed_is_given != (self.experiment.seeds is not None):
             raise ValueError(
                 "experiment.seeds cannot be added to or removed from an existing experiment. "
-                "Use quorumlab run with another experiment.name"
+                "Use quorumlab run instead"
             )
         return self
 

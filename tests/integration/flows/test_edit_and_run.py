@@ -1,7 +1,6 @@
 """A day with a model: edit it, break it, debug it, mend it, and compare with yesterday."""
 
 import os
-import pty
 import re
 import sys
 from pathlib import Path
@@ -12,7 +11,7 @@ import yaml
 
 import quorumlab
 from quorumlab.flows.deployed.model_form import model_form
-from tests.support.commands.inline import QUICK, call
+from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, write
 from tests.support.commands.warm import COMMAND, run_process
 
@@ -76,9 +75,8 @@ def test_the_same_command_says_what_an_edit_has_done():
 
 
 def test_a_change_of_settings_is_not_compared_with_the_earlier_experiment():
-    named = "experiment.name=e", "experiment.keep_old=true"
-    sweep("1,2", *named)
-    done = sweep("1,2", *named, "experiment.seeds=[7,8,9]")
+    sweep("1,2", "experiment.name=e")
+    done = sweep("1,2", "experiment.name=e", "experiment.seeds=[7,8,9]")
     assert (done.code, "(0 reused)" in done.out, " against " in done.out) == (0, True, False)
 
 
@@ -101,33 +99,46 @@ def test_today_against_yesterday():
     assert re.search(r"tuesday .* \d\d:\d\d +staff=1\.\.4 +model.py changed", call("status").out)
 
 
-def test_a_failed_name_is_free_and_a_finished_one_is_not():
-    assert [sweep(staff, "experiment.name=e").code for staff in ("2,1,0", "2,1")] == [1, 0]
-    edit("/ staff", "/ max(staff, 1)")
-    assert [sweep(staff, "experiment.name=e").code for staff in ("2,1", "2,1,0")] == [2, 0]
-    edit("delay = 0", "delay = 1")
-    assert sweep("2,1,0", "experiment.name=e").code == 2
-    assert re.findall(r"(?m)^ e\S* +(f\w+)", call("status").out) == [
-        "finished",
-        "finished",
-        "failed",
-    ]
+def waits(name):
+    return sorted(quorumlab.load(name).runs["wait"].dropna())
 
 
-@pytest.mark.nightly
-def test_a_terminal_asks_before_a_finished_name_is_used_again():
-    sweep("1", "experiment.name=e")
-    command = [COMMAND, "run", *SWEEP, "parameters.staff=2", "experiment.name=e"]
-    for answer, code in ((b"n\n", 2), (b"y\n", 0)):
-        keys, terminal = pty.openpty()
-        with os.fdopen(keys, "r+b", 0) as user, os.fdopen(terminal) as own:
-            user.write(answer)
-            quick = (f"{key}={value}" for key, value in QUICK.items())
-            done = run_process(
-                [*command, *quick], env=os.environ | {"TERM": "dumb"}, stdin=own, stdout=own
-            )
-            assert done.returncode == code
-            assert b"Keep it under a dated name" in user.read(4096)
+def kept_name(done):
+    return re.search(r"kept\s+as\s+(e-\d{4}-\S+)", done.out)[1]
+
+
+def test_a_name_gives_way_and_each_old_experiment_keeps_its_results():
+    assert sweep("2,0", "experiment.name=e").code == 1
+    after_failure = sweep("2", "experiment.name=e")
+    other_point = sweep("1", "experiment.name=e")
+    edit("delay = 0", "delay = 10")
+    edited = sweep("1", "experiment.name=e")
+    assert (after_failure.code, other_point.code, edited.code) == (0, 0, 0)
+    assert quorumlab.load(kept_name(after_failure)).state == "failed"
+    assert waits(kept_name(after_failure)) == waits(kept_name(other_point)) == [31, 32, 34]
+    assert waits(kept_name(edited)) == [61, 62, 64]
+    assert waits("e") == [71, 72, 74]
+
+
+def test_a_project_of_0_9_runs_with_keep_old_and_is_told_to_remove_its_opposite():
+    study = "experiment: {name: e, keep_old: true}"
+    defaults = "defaults: [quorumlab, _self_]\nexperiment:\n  keep_old: true"
+    write({"conf/config.yaml": defaults, "conf/study/s.yaml": study})
+    assert sweep("1", "+study=s").code == 0
+    assert waits(kept_name(sweep("2", "+study=s", "experiment.keep_old=true"))) == [61, 62, 64]
+    refused = sweep("3", "+study=s", "experiment.keep_old=false")
+    assert (refused.code, "Remove experiment.keep_old" in refused.err) == (2, True)
+    assert waits("e") == [31, 32, 34]
+
+
+def test_resume_refuses_fewer_than_the_default_replicates():
+    write({"noise.py": "import random\ndef f(): return random.random()"})
+    assert (
+        attempt("--model", "noise.py:f", "experiment.name=e", "experiment.replicates=null").code
+        == 0
+    )
+    refused = call("resume", "e", "experiment.replicates=10")
+    assert (refused.code, "e has 30 replicates already" in refused.err) == (2, True)
 
 
 def test_the_command_of_a_failure_opens_the_debugger(monkeypatch):

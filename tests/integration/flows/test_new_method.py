@@ -141,4 +141,4 @@ def test_bisection_runs_resumes_and_appears_in_every_output(tmp_path, monkeypatc
     assert done.figure().axes[0].get_title() == "All values"
 
     changed = call("run", *study, "simulation.steps=1", "comparison.cost={y: 2}")
-    assert (changed.code, "it had other comparison.cost" in changed.err) == (2, True)
+    assert (changed.code, "it had other comparison.cost" in changed.out) == (0, True)

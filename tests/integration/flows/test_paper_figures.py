@@ -405,7 +405,7 @@ def test_edited_function_repeats_no_run_of_a_model_that_may_read_any_file(tmp_pa
         write({"draw.py": "f = 2", "matplotlibrc": "font.size: 9"})
         assert "(2 reused)" in run("output.plots=false").out
         write({"other.py": "f = 2"})
-        assert "its runs differ in code or data" in run("output.plots=false").out
+        assert "(0 reused)" in run("output.plots=false").out
 
 
 @pytest.mark.nightly

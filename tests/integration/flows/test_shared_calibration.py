@@ -63,14 +63,15 @@ def fit(tmp_path, monkeypatch):
 
 
 @pytest.mark.nightly
-def test_more_steps_are_refused_and_another_name_gives_their_posterior(fit):
-    for done in call("resume", "fit", "simulation.steps=8"), calibrate("fit", 8):
-        assert done.code == 2
-        assert "simulation.steps was 4" in " ".join(done.err.split())
-    assert {row.horizon for row in ledger_rows()} == {4}
-    assert calibrate("longer", 8).code == 0
-    assert quorumlab.load("longer").estimates["mean"].tolist() == pytest.approx([1], abs=0.05)
+def test_more_steps_start_over_and_fewer_runs_are_refused(fit):
+    fewer = call("resume", "fit", "calibrate.runs=300")
+    assert (fewer.code, "has calibrate.runs=400 already" in fewer.err) == (2, True)
     expect_whole(fit)
+    done = call("resume", "fit", "simulation.steps=8")
+    assert (done.code, "simulation.steps was 4" in " ".join(done.out.split())) == (0, True)
+    assert quorumlab.load("fit").estimates["mean"].tolist() == pytest.approx([1], abs=0.05)
+    assert {row.horizon for row in ledger_rows(fit.folder.name)} == {4}
+    assert quorumlab.load(fit.folder.name).posterior.equals(fit.posterior)
 
 
 @pytest.mark.nightly

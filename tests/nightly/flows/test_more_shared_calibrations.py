@@ -24,7 +24,7 @@ __all__ = ["_environment", "fit"]
 
 
 def test_kept_calibration_is_whole_and_its_runs_are_not_compared(fit):
-    done = calibrate("fit", 8, "experiment.keep_old=true")
+    done = calibrate("fit", 8)
     assert done.code == 0
     assert "is higher" not in done.out
     (old,) = fit.folder.parent.glob("fit-2*")

@@ -91,9 +91,7 @@ class Judge:
     def check(self, *ended):
         """Check both invariants after one or two commands, each given as its request and its end."""
         self.seen["fresh"] += any(request.is_fresh for request, _ in ended)
-        self.check_unchanged(
-            [request.study.name for request, done in ended if done.code != REFUSED]
-        )
+        self.check_unchanged([request.study.name for request, _ in ended])
         self.experiments |= {each.study.name: self._after(each, done) for each, done in ended}
         readings = filter(None, (each.reading for each in self.known.values()))
         keys = [run["run_id"] for reading in readings for run in reading.runs.values()]
@@ -106,15 +104,14 @@ class Judge:
         if done.code == KILLED:
             self.seen["killed"] += 1
             return Experiment(study, None, before_kill=earlier)
-        if done.code == REFUSED and _may_be_refused(request, known):
-            self.seen["refused"] += 1
-            return known
         expect_code(done, 0, 1)
         for name in re.findall(r"extension is kept as (\S+),", done.err):
             self.set_aside[name] = read(name)
             expect_none("a wrong answer", mistakes(replace(study, name=name), self.set_aside[name]))
-        for name in re.findall(r"earlier\s+results\s+are\s+kept\s+as\s+(\S+)", done.out + done.err):
-            self.set_aside[name] = read(name)
+        if self._has_started_over(request, done, known):
+            self.seen["started over"] += 1
+            known = None
+            earlier = None
         reading = read(study.name)
         if earlier and _has_fallen_back(earlier, request, done, reading):
             self.seen["failed extension"] += 1
@@ -133,6 +130,21 @@ class Judge:
             expect_none("a repeat has changed results", _changed_results(known, study, reading))
         self.seen.update({f"{run['state']} runs" for run in reading.runs.values()})
         return Experiment(study, reading, last_finished=finished)
+
+    def _has_started_over(self, request, done, known):
+        """Return whether an old experiment has got a dated name, and check that it is whole there."""
+        dated = re.search(r"earlier\s+results\s+are\s+kept\s+as\s+(\S+)", done.out + done.err)
+        is_finished = known and known.reading and known.reading.state == "finished"
+        if dated is None:
+            if is_finished and not _adds_to(known.study, request.study):
+                expect_none("the old experiment is not kept", _lost_runs(known, request.study.name))
+            return False
+        self.set_aside[dated[1]] = kept = read(dated[1])
+        if known and known.reading:
+            expect_none(
+                "the kept experiment has changed", differences(known.reading.runs, kept.runs)
+            )
+        return True
 
     def _stored(self, study):
         """Return the runs of a study that it is certain to find in the workspace."""
@@ -153,10 +165,16 @@ class Judge:
                 yield f"runs {key} x is {run['x']} again"
 
 
-def _may_be_refused(request, known):
-    if known is None or request.arguments[0] == "resume":
-        return False
-    return request.is_fresh or request.study != known.study
+def _adds_to(earlier, study):
+    """Return whether a study has all runs of an earlier one, at least as long."""
+    has_runs = earlier.runs.keys() <= study.runs.keys() and earlier.steps <= study.steps
+    return has_runs and earlier.project == study.project
+
+
+def _lost_runs(known, name):
+    """Return the runs of an experiment that its name does not lead to any more."""
+    present = {run["run_id"] for run in read(name).runs.values()}
+    return [key for key, run in known.reading.runs.items() if run["run_id"] not in present]
 
 
 def _has_fallen_back(earlier, request, done, reading):

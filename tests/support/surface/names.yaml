@@ -284,7 +284,7 @@ names:
   quorumlab.stages: [compare, plan, publish, read_results, register, simulate, validate, write_results]
 overrides:
   ? ''
-  : [experiment.name=null, experiment.seed=1, experiment.replicates=null, experiment.seeds=null, experiment.keep_old=false,
+  : [experiment.name=null, experiment.seed=1, experiment.replicates=null, experiment.seeds=null, experiment.keep_old=true,
     experiment.question=null, experiment.labels=null, experiment.until=null, output.tables=true, output.plots=true, output.bands=null,
     output.time.unit="step", output.time.per_step=1, output.time.start=null, uncertainty.factors=null, uncertainty.table=null,
     uncertainty.seeds=1, optimise.factors=null, optimise.metric=null, optimise.trials=50, optimise.constraints=null, optimise.sampler="auto",

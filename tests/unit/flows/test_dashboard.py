@@ -112,7 +112,6 @@ def test_address_follows_its_experiment_when_the_name_is_used_again(name, copied
     run_inline(
         copied,
         "experiment.name=other",
-        "experiment.keep_old=true",
         "experiment.replicates=1",
         *SIMULATION,
     )

@@ -11,7 +11,6 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.errors import ExperimentConflict
 from tests.support.commands.inline import call, heads, run_inline, runs_with_work
 from tests.support.ledger.ledger_tools import rechain
 
@@ -60,13 +59,6 @@ def test_experiment_grows_by_replicates_points_and_steps(tmp_path: Path) -> None
     assert (wider.counts["reused"], wider.counts["finished"]) == (6, 9)
     longer = runs_with_work(run_inline(tmp_path, *argv, "simulation.steps=40"))
     assert {(r.resumed_from_step, r.steps_executed) for r in longer} == {(30, 10)}
-
-
-def test_name_of_another_experiment_is_refused(tmp_path: Path) -> None:
-    run_inline(tmp_path, *NAMED)
-    for other in ("detector.learning_rate=0.5", "experiment.seed=2"):
-        with pytest.raises(ExperimentConflict, match=r"or differ in|experiment\.seed"):
-            run_inline(tmp_path, *NAMED, other)
 
 
 def test_failed_runs_are_tried_again(tmp_path: Path) -> None:

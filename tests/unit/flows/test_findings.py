@@ -43,6 +43,11 @@ def bare_search(*overrides, **options):
     return search(*BARE, *overrides, **options)
 
 
+def kept_search():
+    (folder,) = Path("workspace/experiments").glob("s-2*")
+    return load(folder.name)
+
+
 def winner(found):
     return found.trials.query("is_best")["script.x"].item()
 
@@ -57,18 +62,17 @@ def scenarios(table="fit"):
     return run(*QUICK, f"uncertainty.table={table}")
 
 
-def test_search_with_other_weights_is_refused_or_searches_anew():
+def test_search_with_other_weights_searches_anew():
     first, second = "comparison.cost={near: 1, far: 0}", "comparison.cost={near: 0, far: 1}"
     assert winner(bare_search(first, metric="cost")) == 1
-    with pytest.raises(UserError, match=r"it had other comparison\.cost.*keep_old=true"):
-        bare_search(second, metric="cost")
-    assert winner(bare_search(second, "experiment.keep_old=true", metric="cost")) == 4
+    assert winner(bare_search(second, metric="cost")) == 4
+    assert winner(kept_search()) == 1
     unnamed = [bare_search(each, metric="cost", name="null").name for each in (first, second)]
     assert [winner(load(name)) for name in unnamed] == [1, 4]
 
 
 @pytest.mark.parametrize("start", ["null", "[]", "[{simulation.nodes: 6}]"])
-def test_search_with_another_fixed_setting_is_refused(start):
+def test_search_with_another_fixed_setting_starts_over(start):
     def network(flows):
         return optimise(
             *QUICK[1:],
@@ -84,9 +88,8 @@ def test_search_with_another_fixed_setting_is_refused(start):
         )
 
     before = network(10).runs
-    with pytest.raises(UserError, match=r"simulation\.flows_per_node was 10"):
-        network(11)
-    assert list(network(10).runs["run_id"]) == list(before["run_id"])
+    assert set(network(11).runs["run_id"]).isdisjoint(before["run_id"])
+    assert list(kept_search().runs["run_id"]) == list(before["run_id"])
 
 
 def test_search_with_more_steps_starts_over_and_keeps_the_old_one():
@@ -111,11 +114,11 @@ def test_generated_name_stays_with_a_search_that_is_extended():
     assert bare_search(name="null").name == first.name
 
 
-def test_plain_run_cannot_replace_a_search_with_the_same_runs():
+def test_plain_run_keeps_a_search_with_the_same_runs():
     study = *QUICK, "experiment.name=s"
     optimise(*study, "optimise.confirm=0", metric="far:lower", factors=X, trials=1)
-    with pytest.raises(UserError, match="it is a search"):
-        run(*study)
+    run(*study)
+    assert len(kept_search().trials) == 1
 
 
 def test_winner_whose_fresh_replicates_fail_a_check_is_not_confirmed(monkeypatch):

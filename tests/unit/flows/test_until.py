@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from quorumlab.flows.assembly.compose import compose_experiment
-from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.until.stopping import counts_so_far
 from quorumlab.sim_core.settings.design import UntilConfig
 from quorumlab.tasks.stages.rounds import next_round
@@ -132,5 +132,4 @@ def test_another_rule_keeps_the_replicates_that_exist(tmp_path: Path) -> None:
     assert counts(
         run_inline(tmp_path, *NAMED, UNTIL[0], UNTIL[1].replace("0.03", "0.5"))
     ) == counts(strict)
-    with pytest.raises(ExperimentConflict, match="replicates"):
-        run_inline(tmp_path, *NAMED, "experiment.replicates=3")
+    assert heads(run_inline(tmp_path, *NAMED, "experiment.replicates=3")) == heads(loose)

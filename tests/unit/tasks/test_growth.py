@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
 
 from quorumlab.sim_core.built_in.adapter.model import NETWORK, NetworkExperiment
-from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.planning.plan import Plan, Point, plan_runs
 from quorumlab.tasks.history.growth import Growth
@@ -25,8 +25,10 @@ POINTS = (
 MORE = Point(label="c", settings={"churn": {"crash_rate": 0.1}})
 
 
-def check_growth(existing: Experiment, plan: Plan, config: NetworkExperiment) -> None:
-    Growth(None, existing, plan, config).check()  # that of a sweep reads no runs
+def conflicts(existing: Experiment, plan: Plan, config: NetworkExperiment) -> str:
+    return "; ".join(
+        Growth(None, existing, plan, config).conflicts
+    )  # that of a sweep reads no runs
 
 
 def planned(points: tuple[Point, ...], **changes: Any) -> tuple[Plan, NetworkExperiment]:
@@ -60,7 +62,7 @@ def stored(model_version: str = NETWORK.version()) -> Experiment:
     ],
 )
 def test_experiment_may_grow(points: tuple[Point, ...], changes: Any):
-    check_growth(stored(), *planned(points, **changes))
+    assert conflicts(stored(), *planned(points, **changes)) == ""
 
 
 @pytest.mark.parametrize(
@@ -74,10 +76,8 @@ def test_experiment_may_grow(points: tuple[Point, ...], changes: Any):
     ],
 )
 def test_experiment_may_not_change_otherwise(points: tuple[Point, ...], changes: Any, reason: str):
-    with pytest.raises(ExperimentConflict, match=reason):
-        check_growth(stored(), *planned(points, **changes))
+    assert re.search(reason, conflicts(stored(), *planned(points, **changes)))
 
 
 def test_experiment_of_another_model_version_may_not_grow():
-    with pytest.raises(ExperimentConflict, match="code of the model"):
-        check_growth(stored("another"), *planned((*POINTS, MORE)))
+    assert "code of the model" in conflicts(stored("another"), *planned((*POINTS, MORE)))

@@ -15,7 +15,7 @@ from contextlib import nullcontext
 from rich.console import Console
 
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.launching.launch import keeping_old, launch_study, prepare
+from quorumlab.flows.launching.launch import launch_study, prepare
 from quorumlab.flows.slurm.job_choice import is_for_slurm
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.sim_core.errors import (
@@ -62,10 +62,7 @@ def run_studies(
     for number, (study, overrides) in enumerate(studies.items(), 1):
         console.rule(for_terminal(f"study {number} of {len(studies)}: {study}"), align="left")
         try:
-            config, points = compose(overrides)
-            if checked[study].config.experiment.keep_old:  # the user may have agreed at the prompt
-                config = keeping_old(config)
-            names += _run(config, points, console, dry_run=dry_run)
+            names += _run(*compose(overrides), console, dry_run=dry_run)
         except Interrupted:
             raise
         except QuorumlabError as error:
@@ -85,7 +82,7 @@ def run_studies(
 def _checked(config: ExperimentConfig, points: Sequence[Point], *, dry_run: bool) -> NamedPlan:
     """Make the checks that precede a study's runs."""
     with accepting_snapshot() if dry_run or is_for_slurm(config) else nullcontext():
-        named = prepare(config, points, may_ask=not dry_run)
+        named = prepare(config, points)
     if is_for_slurm(config):
         from quorumlab.flows.slurm.submit import command_for
 
@@ -121,7 +118,7 @@ def _run(
 
         show_dry_run(config, points, console)
         return []
-    name, failure = launch_study(config, points, may_ask=True, waits=False)
+    name, failure = launch_study(config, points, waits=False)
     if failure is not None:
         raise failure
     return [] if config.calibrate.is_set else [name]

@@ -11,7 +11,6 @@ def ids_after(*settings):
         "--model",
         "m.py:f",
         "experiment.name=e",
-        "experiment.keep_old=true",
         "check_seed=false",
         *settings,
     )

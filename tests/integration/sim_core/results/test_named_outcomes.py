@@ -137,7 +137,7 @@ def test_undefined_outcome_is_missing_and_reported():
     ],
 )
 def test_mistake_is_refused_with_its_key(word, message):
-    done = attempt(*SWEEP, word, "experiment.name=wrong", "experiment.keep_old=true")
+    done = attempt(*SWEEP, word, "experiment.name=wrong")
     assert done.code != 0
     assert "outcomes" in done.err
     assert message in done.err

@@ -299,11 +299,12 @@ def test_named_experiment_whose_runs_all_failed_starts_again_with_mended_code(
         "run", "--model", "model.py:f", "experiment.name=mine", "experiment.replicates=2",
         "orchestrator=none", "tracking=off", "output.plots=false",
     )  # fmt: skip
-    for divisor, code in (("0", 1), ("1.0", 0), ("2.0", 2)):
+    for divisor, code in (("0", 1), ("1.0", 0), ("2.0", 0)):
         file.write_text(f"def f(x=1):\n    return x / {divisor}\n")
         done = program.run(*command)
         assert done.returncode == code, done.stderr
-    assert "differ in code" in done.stderr
-    assert program.query("SELECT count(*) FROM summary") == [(2,)]
+    assert "differ in code" in done.stdout
+    assert program.query("SELECT count(*) FROM experiment") == [(2,)], "the failed one is replaced"
+    assert program.query("SELECT count(*) FROM summary") == [(4,)]
     done = program.run(*command[:3], *command[4:], "experiment.until={metrics: [g], half_width: 1}")
     assert "experiment.until.metrics: no metric 'g'" in done.stderr

@@ -190,11 +190,11 @@ def test_script_keeps_its_own_modules_and_startup_code(monkeypatch, tmp_path):
     assert results(SCRIPT) == ([3], 0)
 
 
-def test_refusal_for_an_added_file_says_how_to_go_on():
+def test_note_on_an_added_file_says_how_to_reuse_the_runs():
     shell = ("echo result: 1 # {seed}", "experiment.name=a")
     results(*shell)
     write({"results.csv": ""})
-    assert "ignore=[...]" in command(*shell).err
+    assert "ignore=[...]" in command(*shell).out
     assert results(*shell, "ignore=[results.csv]") == ([1], 1)
 
 

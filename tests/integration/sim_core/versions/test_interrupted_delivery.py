@@ -91,9 +91,11 @@ def test_edit_after_an_interruption_is_not_taken_for_an_output():
     write(BEFORE)
     killed_at("deliver.end:1")
     write({"count.txt": "100"})
-    assert "count.txt changed" in command(*RUN).err
-    assert "changed while the run" in call("resume", "e", columns=400).out
-    assert Path("count.txt").read_text() == "100"
+    assert "count.txt changed" in command(*RUN).out
+    (old,) = Path("workspace/experiments").glob("e-2*")
+    delivered = Path("count.txt").read_text()
+    assert "changed while the run" in call("resume", old.name, columns=400).out
+    assert Path("count.txt").read_text() == delivered
 
 
 def test_file_that_is_added_after_an_interruption_is_seen(monkeypatch):

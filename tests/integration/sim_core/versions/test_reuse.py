@@ -162,17 +162,14 @@ def test_resume_and_replay_use_the_stored_version(project, monkeypatch):
     assert "is damaged" in call("replay", failed.run_id).err
 
 
-def test_same_name_is_refused_with_the_files_or_keeps_the_old_experiment():
+def test_same_name_names_the_changed_files_and_keeps_the_old_experiment():
     code = "def f(x, seed): return x * int(open('rate.csv').read()) + seed % 10 / 100"
     write({"m.py": code, "rate.csv": "1"})
     sweep = ("m.py:f", "-m", "parameters.x=0,1", "experiment.name=a", "experiment.replicates=5")
     assert command(*sweep).code == 0
     write({"rate.csv": "9", "more.csv": ""})
-    refused = command(*sweep)
-    assert refused.code == 2
-    assert "more.csv added, rate.csv changed" in refused.err
-    assert "experiment.keep_old=true" in refused.err
-    done = command(*sweep, "experiment.keep_old=true")
+    done = command(*sweep)
+    assert "more.csv added, rate.csv changed" in done.out
     (old,) = Path("workspace/experiments").glob("a-2*")
     assert f"a against {old.name}" in done.out
     assert "before (8 more in every run)" in done.out

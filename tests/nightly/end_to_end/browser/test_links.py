@@ -27,7 +27,7 @@ def simulate(interval=5, seed=0):
 STUDY = """\
 # @package _global_
 model: depot.py:simulate
-experiment: {name: depot, keep_old: true, replicates: 4}
+experiment: {name: depot, replicates: 4}
 points:
   grid: ["parameters.interval=31,32"]
 """

@@ -37,15 +37,13 @@ def test_many_experiments_at_once_share_a_workspace(tmp_path: Path) -> None:
     assert program.run("verify").returncode == 0
 
 
-def test_other_configuration_is_refused_and_other_code_starts_over(tmp_path: Path) -> None:
+def test_other_code_starts_over(tmp_path: Path) -> None:
     """Docstrings of the model may change. No run of other code is reused."""
     code = tmp_path / "code"
     shutil.copytree(ROOT / "deployments" / "package", code)  # with the content of its links
     program = Program(tmp_path, {"PYTHONPATH": str(code)})
     plain = command(program, *PLAIN)
     assert program.run(*plain).returncode == 0
-    refused = program.run(*plain, "simulation.nodes=13")
-    assert refused.returncode == 2, refused.stderr
     metrics = code / "quorumlab" / "sim_core" / "built_in" / "engine" / "metrics.py"
     metrics.write_text(metrics.read_text().replace('"""', '"""Changed. ', 1))
     again = program.run(*plain)

@@ -3,7 +3,7 @@
 import re
 from dataclasses import replace
 
-from tests.support.command_oracle.judge import REFUSED, expect_code, expect_none
+from tests.support.command_oracle.judge import expect_code, expect_none
 from tests.support.command_oracle.projects import TARGET
 from tests.support.command_oracle.readings import differences, names
 from tests.support.command_oracle.rules import AFTER_RUNS, rule
@@ -68,7 +68,7 @@ def kill_search(user, known):
 @rule(30, is_named, Search)
 def change_search(user, known):
     field = user.choose(["metric", "replicates", *_goal_fields(known.study) * 2])
-    _refuse_then_keep_old(user, known, _changed(user, known.study, field), field)
+    _start_over(user, known, _changed(user, known.study, field))
 
 
 @rule(15, is_named, Search)
@@ -78,7 +78,7 @@ def change_search_checks(user, known):
         user.judge.seen["harmless checks"] += 1
         _check(user, new, user.enter(new))
     else:
-        _refuse_then_keep_old(user, known, new, "check")
+        _start_over(user, known, new)
 
 
 @rule(10, is_named, Search)
@@ -129,24 +129,9 @@ def _changed(user, search, field):
     return replace(search, **{field: value})
 
 
-def _refuse_then_keep_old(user, known, search, change):
-    if known.reading.state == "failed":  # its name is free
-        _start_over(user, known, search)
-        return
-    before, done = names(), user.enter(search)
-    found = differences(REFUSED, done.code, "the exit code")
-    expect_none(f"a search accepts another {change}", found)
-    expect_none("a refusal has added or removed an experiment", names() ^ before)
-    user.judge.check_unchanged()
-    if user.one_in(4):
-        search_again(user, known)
-    else:
-        _start_over(user, known, search, "experiment.keep_old=true")
-
-
-def _start_over(user, known, search, *overrides):
+def _start_over(user, known, search):
     before = names()
-    _check(user, search, user.enter(search, *overrides))
+    _check(user, search, user.enter(search))
     dated = [name for name in names() - before if re.match(rf"{search.name}-\d{{4}}-", name)]
     expect_none("the old search is not kept", differences(1, len(dated), "the number of copies"))
     kept = user.judge.watch(replace(known.study, name=dated[0], is_named=False))

@@ -20,11 +20,12 @@ from quorumlab.flows.launching.launch import prepare
 from quorumlab.flows.recovery.reconcile import find_repairs
 from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
-from quorumlab.sim_core.errors import ExperimentConflict, QuorumlabError, WorkspaceError
+from quorumlab.sim_core.errors import QuorumlabError, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.database.location import read_ledger_settings
 from quorumlab.sim_core.ledger.tables import BLOCKS
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.tasks.history.name_use import Way
 from tests.support.commands.direct import run_experiment
 from tests.support.faults.refusals import MAX_CHARACTERS, refused
 
@@ -238,9 +239,9 @@ def test_damaged_settings_of_a_ledger_are_refused(tmp_path: Path, content: bytes
 
 
 @pytest.mark.parametrize(("key", "value"), [("experiment.seed", 2), ("simulation.nodes", 9)])
-def test_changed_configuration_of_an_experiment_is_refused(
+def test_changed_configuration_does_not_continue_the_stored_runs(
     target: Target, key: str, value: int
 ) -> None:
     target.execute(f"UPDATE experiment SET config = json_set(config, '$.{key}', {value})")
-    with refused(ExperimentConflict, "target"):
-        target.resume()
+    use = prepare(*stored_experiment(target.folder, "target")).use
+    assert use.way == Way.START_OVER

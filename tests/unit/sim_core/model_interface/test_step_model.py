@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from quorumlab import ModelSettings, StepModel, load
-from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface import registry
 from tests.support.commands.inline import heads, run_inline, runs_with_work
 
@@ -111,9 +111,7 @@ def test_model_that_reads_its_horizon_must_say_so_and_is_not_extended(tmp_path, 
     assert "reads_horizon = True" in refused.results.all_runs.error[0]
     tank.reads_horizon = True
     run_inline(tmp_path, *TANK, "simulation.steps=4")
-    with pytest.raises(ExperimentConflict, match="cannot get more steps"):
-        run_inline(tmp_path, *TANK, "simulation.steps=8")
-    longer = run_inline(tmp_path, *TANK[::2], "experiment.name=longer", "simulation.steps=8")
+    longer = run_inline(tmp_path, *TANK, "simulation.steps=8")
     assert [run.metrics["done"] for run in longer.results.all_runs.each()] == [1, 1]
 
 

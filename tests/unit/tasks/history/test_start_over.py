@@ -1,4 +1,4 @@
-"""Runs that today's code cannot continue are simulated again, and nothing stored is lost."""
+"""An experiment that cannot be continued gives up its name, and nothing stored is lost."""
 
 from __future__ import annotations
 
@@ -15,6 +15,12 @@ from tests.support.commands.inline import OutcomeListener, heads, run_inline
 
 SMALL = ("experiment.replicates=1", "simulation={nodes: 4, flows_per_node: 4, steps: 4}")
 MINE = (*SMALL, "experiment.name=mine")
+
+
+def stored_heads(folder):
+    with opened(folder) as (_, ledger):
+        names = [experiment.name for experiment in ledger.experiments()]
+        return {name: {run.run_key: run.head for run in ledger.runs_of(name)} for name in names}
 
 
 def another_numpy(patch):
@@ -40,6 +46,35 @@ def test_cause_is_named_and_old_results_are_kept_apart(tmp_path, monkeypatch, ch
     with opened(tmp_path) as (workspace, ledger):
         assert {run.run_key: run.head for run in ledger.runs_of(kept)} == before
         assert min(before) in (workspace.experiment(kept) / "summary.json").read_text()
+
+
+@pytest.mark.parametrize("change", ["detector.learning_rate=0.5", "experiment.seed=2"])
+def test_other_settings_get_the_name_without_a_warning(tmp_path, change):
+    before = heads(run_inline(tmp_path, *MINE))
+    listener = OutcomeListener()
+    after = heads(run_inline(tmp_path, *MINE, change, listener=listener))
+    assert before.keys().isdisjoint(after)
+    assert not [text for text in listener.warnings if "starts over" in text]
+    assert stored_heads(tmp_path) == {"mine": after, f"mine-{time.strftime('%Y-%m-%d')}": before}
+
+
+def test_running_experiment_is_left_alone_by_a_command_with_other_settings(tmp_path):
+    class Intruder(OutcomeListener):
+        def registered(self, _session):
+            with pytest.raises(ExperimentConflict, match="still running"):
+                run_inline(tmp_path, *MINE, "experiment.seed=2")
+
+    outcome = run_inline(tmp_path, *MINE, listener=Intruder())
+    assert outcome.state == "finished"
+    assert stored_heads(tmp_path) == {"mine": heads(outcome)}
+
+
+def test_name_that_is_taken_after_the_first_look_is_not_overwritten(tmp_path, monkeypatch):
+    before = heads(run_inline(tmp_path, *MINE))
+    monkeypatch.setattr("quorumlab.flows.experiment.rename_if_outdated", lambda *_: None)
+    with pytest.raises(ExperimentConflict, match="Repeat your command"):
+        run_inline(tmp_path, *MINE, "experiment.seed=2")
+    assert stored_heads(tmp_path) == {"mine": before}
 
 
 def test_run_with_checkpoints_of_another_format_is_simulated_again(tmp_path, monkeypatch, caplog):

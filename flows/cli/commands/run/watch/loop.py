@@ -19,7 +19,7 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.run.watch.inputs import SOURCES, Inputs, plugin_files
 from quorumlab.flows.cli.commands.run.watch.saves import COST, Saves
 from quorumlab.flows.config.files.search_path import in_project, noting_files
-from quorumlab.flows.launching.launch import keeping_old, launch_study
+from quorumlab.flows.launching.launch import launch_study
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.answers.tables import ReportTable
@@ -195,7 +195,7 @@ class Watch:
             self._console.print("nothing has changed that the results depend on")
             self._last = last
             return
-        name, failure = launch_study(keeping_old(config), points, terminal=terminal)
+        name, failure = launch_study(config, points, terminal=terminal)
         self._inputs.read_figures(config, Workspace(config.workspace).experiment(name))
         self._saves.watch(self._inputs.places)
         if failure is not None:

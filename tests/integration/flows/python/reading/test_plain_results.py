@@ -44,7 +44,6 @@ def test_folder_follows_its_experiment_when_the_name_is_used_again():
     old, new = (
         run(
             *QUICK[:-1],
-            "experiment.keep_old=true",
             model="m.py:shop",
             parameters={"speed": speed, "seed": [3]},
             name="e",
@@ -136,7 +135,7 @@ def test_the_built_in_model_has_both_tables():
 def test_two_results_are_compared_even_if_the_new_one_took_the_name():
     old = swept("shop", name="e", speed=[1, 2])
     write({"m.py": MODEL.replace("12 / speed", "24 / speed")})
-    new = swept("shop", "experiment.keep_old=true", name="e", speed=[1, 2])
+    new = swept("shop", name="e", speed=[1, 2])
     changes = new.compare(old, metrics=["wait:lower"], smallest_effect=0.1)
     assert changes["difference"].tolist() == [12, 6]
     assert changes["smallest_effect"].tolist() == pytest.approx([1.3, 0.7])

@@ -14,7 +14,7 @@ from quorumlab.flows.assembly.compose import compose_experiment, compose_optimis
 from quorumlab.flows.stored.plan import stored_plan
 from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
-from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
+from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.methods.search.report import Optimisation
@@ -78,6 +78,11 @@ def optimised(folder: Path, *overrides: str, watcher: Watcher | None = None) -> 
     outcome = execute(config, [], watcher or Watcher())
     assert outcome is not None
     return outcome.conclusion.analyses["optimisation"]
+
+
+def experiment_names(folder: Path) -> list[str]:
+    with opened(folder) as (_, ledger):
+        return [experiment.name for experiment in ledger.experiments()]
 
 
 def runs_in(folder: Path) -> list[tuple[Any, ...]]:
@@ -147,13 +152,14 @@ def test_interrupted_optimisation_ends_as_an_uninterrupted_one(
     assert not set(stopped.executed) & set(resumed.executed)
 
 
-def test_more_trials_continue_and_other_settings_are_refused(tmp_path: Path) -> None:
+def test_more_trials_continue_and_other_settings_start_over(tmp_path: Path) -> None:
     few = optimised(tmp_path, "optimise.trials=3")
     more = optimised(tmp_path, "optimise.trials=5")
     assert [t.row for t in more.trials[:3]] == [t.row for t in few.trials]
     assert len(more.trials) == 5
-    with pytest.raises(ExperimentConflict, match=r"optimise\.metric"):
-        optimised(tmp_path, "optimise.metric=bytes_sent")
+    other = optimised(tmp_path, "optimise.metric=bytes_sent", "optimise.trials=3")
+    assert len(other.trials) == 3
+    assert len(experiment_names(tmp_path)) == 2
 
 
 def test_default_name_depends_on_what_is_searched_and_not_on_the_number_of_trials() -> None:
@@ -201,9 +207,9 @@ def test_impossible_search_is_refused(override: str, named_key: str, tmp_path: P
         first_plan(composed(tmp_path, override), [])
 
 
-def test_run_and_optimise_refuse_experiments_of_the_other(tmp_path: Path) -> None:
+def test_run_refuses_a_search_and_a_search_does_not_continue_a_sweep(tmp_path: Path) -> None:
     with pytest.raises(ConfigurationError, match="quorumlab optimise"):
         compose_experiment([FACTORS, "optimise.metric=f1"])
     run_inline(tmp_path, SMALL, "experiment.name=best", "experiment.replicates=1")
-    with pytest.raises(ExperimentConflict, match="it is a sweep"):
-        optimised(tmp_path)
+    assert len(optimised(tmp_path).trials) == 6
+    assert len(experiment_names(tmp_path)) == 2
