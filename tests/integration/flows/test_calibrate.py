@@ -69,8 +69,9 @@ def test_more_runs_continue_and_give_what_they_would_have_given_at_once():
     assert found.runs["run_id"].equals(quorumlab.load("once").runs["run_id"])
     slope, start = np.polyfit(range(5), Y, 1)
     assert found.estimates["mean"].tolist() == pytest.approx([start, slope], abs=0.15)
-    assert "already" in calibrate("line", "once", NOISE, "calibrate.runs=200").err
-    assert "had other calibrate.noise" in calibrate("line", "once", "calibrate.noise=normal").err
+    assert "already" in calibrate("line", "grown", NOISE, "calibrate.runs=200").out
+    other_noise = calibrate("line", "grown", "calibrate.noise=normal", "calibrate.runs=200")
+    assert "had other calibrate.noise" in other_noise.out
     before = posterior("once")
     Path("workspace/experiments/once/posterior.csv").unlink()
     Path("m.py").unlink()

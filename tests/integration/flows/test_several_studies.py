@@ -131,10 +131,15 @@ def test_mistake_is_refused_before_the_first_study_runs(line, reason, tmp_path):
     assert not list(tmp_path.glob("w/experiments/*"))
 
 
-def test_name_that_a_later_study_cannot_have_is_refused_first(tmp_path):
+def test_later_study_takes_its_name_from_an_experiment_with_other_settings(tmp_path):
     assert run("heavy", tmp_path, "experiment.seed=5").code == 0
-    assert run("light,heavy", tmp_path).code == 2
-    assert [folder.name for folder in tmp_path.glob("experiments/*")] == ["heavy"]
+    assert run("light,heavy", tmp_path).code == 0
+    (old,) = tmp_path.glob("experiments/heavy-2*")
+    seeds = [
+        quorumlab.load(name, workspace=tmp_path).config.experiment.seed
+        for name in (old.name, "heavy")
+    ]
+    assert seeds == [5, 1]
 
 
 def test_options_of_a_later_job_are_checked_first(tmp_path):

@@ -68,9 +68,10 @@ def test_resume_refuses_another_value_and_run_starts_over(monkeypatch):
     monkeypatch.setenv("TAX", "2")
     done = call("resume", "a", "experiment.replicates=2", columns=400)
     assert (done.code, "have read $TAX, which is different now" in done.err) == (2, True), done
-    assert "$TAX changed" in command("echo result: $TAX #{seed}", "experiment.name=a").err
+    assert "$TAX changed" in command("echo result: $TAX #{seed}", "experiment.name=a").out
     monkeypatch.setenv("TAX", "1")
-    assert call("resume", "a", "experiment.replicates=2").code == 0
+    (old,) = Path("workspace/experiments").glob("a-2*")
+    assert call("resume", old.name, "experiment.replicates=2").code == 0
 
 
 def test_checkpoint_of_another_value_is_not_resumed(monkeypatch):

@@ -91,11 +91,10 @@ def test_edit_after_an_interruption_is_not_taken_for_an_output():
     write(BEFORE)
     killed_at("deliver.end:1")
     write({"count.txt": "100"})
-    assert "count.txt changed" in command(*RUN).out
-    (old,) = Path("workspace/experiments").glob("e-2*")
-    delivered = Path("count.txt").read_text()
-    assert "changed while the run" in call("resume", old.name, columns=400).out
-    assert Path("count.txt").read_text() == delivered
+    said = command(*RUN).out
+    assert "count.txt changed" in said
+    assert "changed while the run" in said
+    assert "100" in [file.read_text() for file in Path("workspace/replaced").rglob("count.txt")]
 
 
 def test_file_that_is_added_after_an_interruption_is_seen(monkeypatch):
