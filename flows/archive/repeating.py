@@ -39,6 +39,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.records.stored import list_groups
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.same_run import (
     Agreement,
@@ -53,6 +54,7 @@ from quorumlab.sim_core.runs.steps.series import decode_values
 from quorumlab.sim_core.runs.worker.batch import RunError
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings.experiment import ExecutorConfig
+from quorumlab.sim_core.system.machine.gpus import usable_gpus
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.executors.open_executor import open_executor
@@ -141,10 +143,13 @@ def repeat(
 
 
 def _largest_needs(points: Iterable[ModelSettings]) -> Needs:
-    """Return enough CPUs and memory for the most demanding of the points."""
+    """Return enough resources for the most demanding point, but no more GPUs than this machine has."""
     requests = [point.resources for point in points if isinstance(point, ExternalSettings)]
     memory_mb = max((request.memory_mb for request in requests if request.memory_mb), default=None)
-    return Needs(max((request.cpus for request in requests), default=1), memory_mb)
+    gpus = max((request.gpus or 0 for request in requests), default=0)
+    gpus = min(gpus, len(usable_gpus()))
+    cpus = max((request.cpus for request in requests), default=1)
+    return Needs(cpus, memory_mb, gpus, max_gpus=gpus)
 
 
 def _runnable_settings(
@@ -203,7 +208,9 @@ def _compare_run(
     new = RunContent.of_result(last.metrics, last.details, last.files)
     if has_series:
         stored = dict(read_series(ledger, {row.id: row.horizon})).get(row.id, {})
-        old = replace(old, series=stored)
+        # The comparison of the tables covers those columns of which the ledger no longer has a copy.
+        columns = {name for group in list_groups(last.details) for name in group.columns}
+        old = replace(old, series={name: stored[name] for name in stored if name not in columns})
         new = replace(new, series=series)
     else:  # the built-in model stores entries in place of series, and the head covers them
         old = replace(old, head=row.summary_head)

@@ -40,14 +40,11 @@ from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.prefixes import has_warm_ups
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings.metric_settings import named_metrics
-from quorumlab.sim_core.versions.delivering.delivery import Delivery
 from quorumlab.sim_core.versions.private_copy.copies import remove_abandoned
-from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.progress.failures import BatchHasFailures, Failures
 from quorumlab.tasks.execution.progress.isolation_cost import IsolationCost
@@ -61,6 +58,7 @@ from quorumlab.tasks.execution.scheduling.stored_progress import announce_round
 from quorumlab.tasks.execution.simulating.batch_context import BatchContext
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.executors.open_executor import describe_start, open_executor
+from quorumlab.tasks.guards.large_data import DataWatch
 from quorumlab.tasks.guards.shared_seeds import SeedWatch, refusing_shared_seeds
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
@@ -108,10 +106,6 @@ def simulate(
     is_seed_checked = False
     stages = orchestrator or Orchestrator()
     with refusing_shared_seeds(session), contextlib.ExitStack() as stack:
-        delivery = stack.enter_context(
-            delivering(session.workspace.folder, session.warn, session.listener.note)
-        )
-        deliver_pending(session.ledger, session.name, delivery, is_last=False)
         for round_plan in rounds(session, plan, lambda: sum(executed)):
             first_runs = FirstRuns(session, round_plan)
             is_once = first_runs.drop_copies()
@@ -126,13 +120,14 @@ def simulate(
                     needs = Placement.of(first.model).needs(session.config, round_plan.configs)
                     executor = _start_executor(session, round_plan, needs, stack)
                     stack.callback(stages.close)
-                    dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
+                    dispatcher = _Dispatcher(session, executor, stages, needs, plan)
                 # A search expects some points to fail, and a repeated command must not stop again
                 # at the runs that failed the first time. See `execution/scheduling/early_failure.py`.
                 explores = method_of(session.config).traits.explores
                 may_give_up = not explores and stored.is_untouched
                 description = f"simulating {len(missing)} more runs" if executed else "simulating"
                 steps_before, steps_after = round_plan.steps_outside
+                Placement.of(first.model).release_gpus()  # which trials of the model have used
                 with session.stage("simulate", round_plan.stage or description):
                     dispatcher.execute(
                         points,
@@ -148,9 +143,6 @@ def simulate(
             if is_once:
                 session.note(RUNS_ONCE)
                 session.telemetry.planned(len(round_plan.labels))
-        if delivery.record.pending_runs():
-            session.listener.stage("delivering outputs")
-            deliver_pending(session.ledger, session.name, delivery)
     remove_garbage(session.ledger, session.checkpoints, session.name)
     return dispatcher.effort() if dispatcher else SimulationEffort()
 
@@ -160,7 +152,7 @@ def _start_executor(
 ) -> Executor:
     is_alone = partial(session.ledger.is_only_simulating, session.name)
     description = describe_start(
-        session.config.executor, plan.size, session.workspace.folder, is_alone
+        session.config.executor, plan.size, session.workspace.folder, needs, is_alone
     )
     stack.callback(remove_abandoned)  # killed workers leave their project copies behind
     with session.stage("executor", description):
@@ -185,14 +177,11 @@ class _Dispatcher:
         session: Session,
         executor: Executor,
         orchestrator: Orchestrator,
-        delivery: Delivery,
         needs: Needs,
         plan: Plan,
     ) -> None:
         self._needs = needs
         self._isolation = IsolationCost(session.note)
-        self._delivery = delivery
-        self._files = RunFiles(session.workspace.folder)
         self._session = session
         self._executor = executor
         self._orchestrator = orchestrator
@@ -214,6 +203,7 @@ class _Dispatcher:
             session.config.named_outcomes
             or session.config.row_columns
             or session.config.named_thresholds
+            or session.config.named_figures
         ) or any(named_metrics(session.config.model_dump(mode="json")).values())
 
     def execute(
@@ -261,6 +251,7 @@ class _Dispatcher:
                 Workload(points),
                 self._isolation,
                 self._failures,
+                DataWatch(session.config, {runs[0].point: len(runs) for runs in points}),
             )
             if has_phases:
                 context.phases = self._phases(waiting, context, checks_seed=checks_seed)
@@ -351,10 +342,8 @@ class _Dispatcher:
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(backlog, errors)
-                # Deliver outputs only while no worker is waiting for its next batch.
-                while context.deliverable and ended.empty():
-                    run = self._files.of(*context.deliverable.popleft()).name
-                    self._delivery.deliver(run, is_last=False)
+                if has_work():
+                    context.data.check()
                 n_steps = context.steps + context.shared.finished_steps
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 self._show_activity(context)
