@@ -282,9 +282,8 @@ def was_given(frame: FrameType, caller: FrameType, seed: Any) -> bool:
     """
     code = frame.f_code
     arguments = inspect.getargvalues(frame)
-    is_constructor = (
-        code.co_name == "__init__"
-    )  # its class may be named for seeds, as Flax's `Rngs`
+    # A class may be named for seeds, as Flax's `Rngs` is.
+    is_constructor = code.co_name == "__init__"
     function = type(arguments.locals.get("self")).__name__ if is_constructor else code.co_name
     takes_seed = SEED_WORD.search(function) is not None
     pending = deque[tuple[bool, Any]]()
