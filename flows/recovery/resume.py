@@ -47,6 +47,7 @@ from quorumlab.sim_core.system.folders.workspace import (
     Workspace,
 )
 from quorumlab.tasks.history.generated_names import generated_names, with_name
+from quorumlab.tasks.history.stored_replicates import has_run_once
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.stages.plan import plan_experiment
 
@@ -119,6 +120,7 @@ def resume_experiment(
         stored = find_experiment(ledger, name)
         config = stored_config(workspace, name)
         is_simulated = _is_simulated(ledger, stored, config)
+        is_single = bool(keys) and has_run_once(ledger, stored)
     warn = terminal.warn
     from quorumlab.flows.assembly.calibration import change_of_data
 
@@ -134,7 +136,7 @@ def resume_experiment(
 
         config = with_state_of_fit(config)
     if keys:
-        config, points = extended(config, points, keys)
+        config, points = extended(config, points, keys, has_run_once=is_single)
         if config.output.command and (study_overrides := of_the_study(overrides)):
             config = with_more_command(config, ["quorumlab", "resume", name, *study_overrides])
     if keys and is_unnamed and Project.of(stored_model(config.model)).is_current(stored.config):
@@ -173,7 +175,11 @@ def _resume_slurm_job(workspace: Path, name: str, keys: dict[str, Any], console:
             return False
     from quorumlab.flows.recovery.extend import extended
 
-    launch_experiment(*(extended(*job.study(), keys) if keys else job.study()), console=console)
+    config, points = job.study()
+    if keys:
+        is_default = config.experiment.has_default_replicates
+        config, points = extended(config, points, keys, has_run_once=is_default)
+    launch_experiment(config, points, console=console)
     return True
 
 
