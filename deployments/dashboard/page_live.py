@@ -26,6 +26,7 @@ from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 from quorumlab.tasks.services.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import IN_PREFECT
 
+MAX_LOGGING_RUNS = 8
 MIN_SAMPLES = 3
 
 
@@ -100,7 +101,8 @@ def _results(experiment: Listed) -> None:
     words = f"**{progress.state}**: {counts.finished:,} of {counts.runs:,} runs finished"
     if progress.n_failed:
         words += f", :red[{progress.n_failed:,} failed]"
-    if is_running and (activity := ActivityFiles(ui.workspace().folder).read(name)):
+    activity = ActivityFiles(ui.workspace().folder).read(name) if is_running else None
+    if activity:
         words += f"; {activity.in_words(counts.runs - counts.finished - progress.n_failed)}"
     elif progress.state not in (*ENDED, State.RUNNING):
         words += for_markdown(f". To continue: quorumlab resume {name}")
@@ -110,6 +112,9 @@ def _results(experiment: Listed) -> None:
     else:
         done = counts.kept_steps / max(1, counts.steps) + progress.n_failed / max(1, counts.runs)
         row.progress(min(1.0, done), words)
+    for run in activity.executing[:MAX_LOGGING_RUNS] if activity else ():
+        if run.logged:
+            st.caption(for_markdown(f"Run {run.run_keys[0][:12]} has last logged {run.logged}"))
     for at, issue in read_issues(ui.workspace().experiment(name)):
         if (
             issue.kind != "errors" or not progress.n_failed

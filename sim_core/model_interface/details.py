@@ -21,6 +21,7 @@ class Details(TypedDict, total=False):
     initial_state: dict[str, float]  # step 0, if the model has recorded it
     changed: list[str]  # the attributes that its intervention gave another value, or "apply"
     source: str  # where the metrics were found
+    logged: list[str]  # the metrics that it logged to a tracker, by the model's own names
     units: dict[str, str]
     categories: dict[str, str]  # the strings and enums that it ended with; see `results.categories`
     states: dict[str, list[str]]  # of each counted variable of agents; see `results.state_counts`

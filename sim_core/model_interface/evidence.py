@@ -28,6 +28,8 @@ class Look(NamedTuple):
     """Returns the run's stack. It can be pickled, and called in any process of the run's
     machine."""
     printed: NewOutput = NewOutput()
+    logged: tuple[tuple[str, float], ...] = ()
+    """The latest value of some names that the run has logged to a tracker."""
 
 
 @dataclass(frozen=True)

@@ -119,6 +119,8 @@ class ExecutionOptions:
     `Progress.step`."""
     is_checked: bool = False
     """Whether to repeat this run, see `SeedCheck`."""
+    may_send: bool = False
+    """Whether the model may log to a tracker's server. Only a run that an experiment stores may."""
     is_trial: bool = False
     """Whether the run only measures its cost for a dry run, and must leave nothing behind."""
     is_repeat: bool = False

@@ -35,8 +35,8 @@ The order of events
    calls or steps the model, `reading` finds its results, and `checkpoints` saves or restores it.
 5. `ending` completes the model's files, and the last response brings the results.
 
-Meanwhile, `opened` and `startup` record which files the run uses, and `position` shows quorumlab
-where the run stands. `probe` times and profiles a model for `profile` and `benchmark`.
+Meanwhile, `opened` and `startup` record which files the run uses, `trackers` notes what it logs, and
+`position` shows quorumlab where the run stands. `probe` times and profiles a model for `profile` and `benchmark`.
 
 Stored checkpoints can name whatever a running model or its stepper holds: the contents of `calling`,
 `reading` and `checkpoints`, and of the modules beside this file. Do not move or rename those.

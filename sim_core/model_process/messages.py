@@ -57,6 +57,7 @@ class Request(TypedDict, total=False):
     intervention: Values  # its `step`, `apply` and `values`
     isolation: str | None  # without one, `LoadedModel.ask` chooses
     is_protected: bool  # stop before a change outside the private copy
+    may_send: bool  # whether the model's calls may reach a tracker's server, see `trackers`
     sent_at: float
     # Seeds
     replicate: int
@@ -114,6 +115,7 @@ class Response(TypedDict, total=False):
     states: dict[str, list[str]]
     counters: Values  # see `reading.counters`
     source: str | None  # where the metrics were found
+    logged: list[str]  # the metrics that come from a tracker
     last_collected: Values
     initial_state: Values  # the metrics of step 0
     records: Values  # tables, see `reading.columns`

@@ -43,6 +43,8 @@ class Executing:
     is_compiling: bool = False
     process_id: int | None = None
     """The ID of the worker's process on its own host."""
+    logged: str = ""
+    """The latest values that the run has logged to a tracker, in words."""
 
     @property
     def is_late(self) -> bool:
@@ -58,7 +60,8 @@ class Executing:
             f", at step {self.step:,} of {horizon_in_words(self.steps)}" if self.steps > 1 else ""
         )
         usual = f"; others took {in_units(self.usual_seconds or 0)}" if self.is_late else ""
-        return f"on {self.place} for {in_units(self.seconds)}{step}{usual}"
+        logged = f"; last logged: {self.logged}" if self.logged else ""
+        return f"on {self.place} for {in_units(self.seconds)}{step}{usual}{logged}"
 
 
 @dataclass(frozen=True)

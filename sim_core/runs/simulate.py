@@ -182,6 +182,7 @@ def simulate_replicates(
     clock: Callable[[], float] = time.monotonic,
     resident: Callable[[], float] = resident_mb,
     start: Callable[..., Simulation] | None = None,
+    is_stored: bool = False,
 ) -> Iterator[Segment]:
     """Yield the segments of runs that start at step 0 or from checkpoints of the same step.
 
@@ -197,6 +198,7 @@ def simulate_replicates(
         clock: Returns the time in seconds, for the time limit and the resource usage.
         resident: Returns the resident memory of the process, for the memory limit.
         start: Replaces `Model.start`.
+        is_stored: Whether an experiment stores the runs, unlike a replay or a measurement.
 
     Raises:
         UserError: the settings cannot be simulated, for example because a data file is missing.
@@ -230,6 +232,7 @@ def simulate_replicates(
         spec.memory_mb,
         spec.times_checkpoints,
         is_checked=spec.is_checked,
+        may_send=is_stored and not spec.is_repeat,
         is_repeat=spec.is_repeat,
     )
     began = time.monotonic()

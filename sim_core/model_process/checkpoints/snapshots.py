@@ -50,8 +50,10 @@ from ..messages import Request, Response
 from ..protocol import FIRST_CHECKPOINT_SECONDS, Unusable, Values, doubt
 from ..reading.collections_log import DATA
 from ..reading.collectors import collectors_of
+from ..reading.logged import is_log_read
 from ..seed_notes import restore_calls, saved_calls
 from ..system.processes import seconds_of_children
+from ..trackers.value_log import VALUE_LOG
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
 from .idle_objects import other_threads_run
@@ -139,6 +141,7 @@ def run_steps(
     due = None
     snapshot = b""
     evidence = list[str]()
+    logged = VALUE_LOG.recent if is_log_read(request) else {}
     while stepper.length < request["steps"] and stepper.running:
         now = time.monotonic()
         if saves and change and change.apply and stepper.length > change.step:
@@ -170,10 +173,11 @@ def run_steps(
                 evidence = []
             schedule.taken(now, time.monotonic())
         before = stepper.length
+        logged.clear()
         metrics = _step(stepper, change)
         if stepper.length == before:
             break
-        yield {"step": stepper.length, "metrics": metrics}
+        yield {"step": stepper.length, "metrics": logged | metrics if logged else metrics}
         if due is not None:
             evidence.append(_evidence(stepper.model, metrics))
         if due == stepper.length:
@@ -288,6 +292,7 @@ def _state(stepper: Stepper, own: set[str]) -> Values:
         state = {STEPPER: vars(stepper), "variables": global_state.variables(own)}
     state["generators"] = generator_states()
     state["seed_calls"] = saved_calls()
+    state["logged"] = VALUE_LOG.saved()
     state["written"] = dict(opened.written)
     state["changes"] = written.saved_changes(state_file.MAX_BYTES)
     return state
@@ -356,6 +361,7 @@ def _loaded(file: IO[bytes]) -> Values:
 def _restore(stepper: Stepper, state: Values) -> None:
     written.restore(state["changes"])
     opened.written.update(state["written"])
+    VALUE_LOG.restore(state.get("logged", {}))
     vars(stepper).update(state[STEPPER])
     if "saved" in state:
         stepper.model.load(state["saved"])

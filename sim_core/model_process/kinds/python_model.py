@@ -84,10 +84,12 @@ from ..reading.collections_log import watch_collectors
 from ..reading.example_reporter import reporter_advice
 from ..reading.kept_data import keep_data
 from ..reading.kept_tables import keep
+from ..reading.logged import has_logged, with_logged
 from ..reading.report import Report
 from ..reading.returned import metrics_of, unpacked
 from ..reading.text import ResultFile, read_printed
 from ..seed_notes import NOTES
+from ..trackers.value_log import VALUE_LOG
 from ..trials.end import try_to_end
 from ..trials.own_way import run_own_way
 from ..trials.trial import try_out
@@ -164,7 +166,7 @@ class PythonModel:
         # Draws of a library at its import are no reason to import the model for each run.
         if used and not (has_state or obstacle) and self._has_only_a_library_drawn():
             used = {}
-        is_shared = not (used or has_state)
+        is_shared = not (used or has_state or VALUE_LOG.is_used)
         # What a machine loads at every start, as `sitecustomize`, must not change a guess.
         trees = syntax_trees(f for n, f in own.items() if earlier.get(n) is not sys.modules[n])
         if facts["form"] != "hydra":  # the defaults of an app are in its YAML files
@@ -176,6 +178,7 @@ class PythonModel:
                 "own": list(own),
                 "is_shared": is_shared,
                 "has_own_seeds": has_own_seeds,
+                "uses_tracker": VALUE_LOG.is_used,
                 "in_doubt": self._variables_in_doubt(),
             },
             "obstacle_to_fork": obstacle,
@@ -236,7 +239,8 @@ class PythonModel:
         self.seeds.start(request)
         known = request["known"]
         key = (request["binding"]["kind"], request["binding"]["method"])
-        is_unisolated = request["isolation"] == "none" and not known["has_own_seeds"]
+        acts_at_import = known["has_own_seeds"] or known["uses_tracker"]
+        is_unisolated = request["isolation"] == "none" and not acts_at_import
         may_share = known["is_shared"] or is_unisolated
         if self.module is not None and may_share and not request["has_edits"]:
             return self._adapter(key)
@@ -357,6 +361,7 @@ class PythonModel:
                 end["source"] = "held"
         is_call = isinstance(started, Finished)
         may_have_printed = report.are_texts(metrics) or (self.name, metrics) == EXIT_CODE
+        may_have_printed = may_have_printed and not has_logged(request)
         if file is not None:
             metrics.update(file.metrics(report, is_call=is_call))
         elif is_call and (collect["patterns"] or (may_have_printed and not reporters)):
@@ -368,6 +373,7 @@ class PythonModel:
                 report.dropped.clear()  # the reporters say what to take from these values
             categories = [] if has_reported else list(report.categories)
             metrics = reporters.added_to(metrics, report, categories, is_call=is_call)
+        metrics = with_logged(metrics, report, request, end, is_call=is_call)
         end |= keep_data(report, metrics, request)
         # The arrays that an object happens to hold are not what the user has asked for.
         has_data = bool(end.get("data_bytes")) or (

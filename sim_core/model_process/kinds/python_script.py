@@ -5,8 +5,8 @@ A script has no parameters, so quorumlab edits its constants in the private copy
 (`calling/constants.py`), and imports the libraries at its top, so that forks have them.
 
 The results are the variables in `collect.attributes` and the file in `collect.file`, and what the
-functions of `collect.reporters` return for the finished script. Without these, they are what the
-script prints, and as a last resort the numbers that it has computed at its top level.
+functions of `collect.reporters` return for the finished script. What it logs to a tracker is added.
+Without any of these, they are what the script prints, and as a last resort the numbers that it has computed at its top level.
 """
 
 from __future__ import annotations
@@ -40,6 +40,7 @@ from ..protocol import PRINTED, Unusable, Values, doubt, is_own_file
 from ..reading.attributes import named_attributes
 from ..reading.kept_data import keep_data
 from ..reading.leaves import number_of
+from ..reading.logged import has_logged, with_logged
 from ..reading.report import Report, listed
 from ..reading.text import ResultFile, read_printed
 
@@ -114,7 +115,10 @@ class PythonScript:
         metrics = report.flatten(named, has_series=True, has_data=True)
         if file is not None:
             metrics.update(file.metrics(report))
-        elif not (metrics or reporters or report.returned_tables) or collect["patterns"]:
+        elif (
+            not (metrics or reporters or report.returned_tables or has_logged(request))
+            or collect["patterns"]
+        ):
             printed = read_printed(PRINTED, printed_from, report, collect["patterns"]) or None
             metrics.update(report.flatten(printed, has_series=True, has_data=True))
         if request["task"] == "reporters":
@@ -129,6 +133,7 @@ class PythonScript:
         if reporters:
             reporters.call(module)
             metrics = reporters.added_to(metrics, report, list(report.categories), is_call=True)
+        metrics = with_logged(metrics, report, request, end, is_call=True)
         end |= keep_data(report, metrics, request)
         has_data = bool(end.get("data_bytes")) or report.has_containers
         if not (reporters or metrics or has_data) and file is None:

@@ -35,6 +35,12 @@ class Table(NamedTuple):
         return len(next(iter(self.columns.values()), ()))
 
 
+class IndexedSeries(Table):
+    """An index and the column `value`. It is read like a series of pandas, which it does not need."""
+
+    __slots__ = ()
+
+
 def is_array(value: Any) -> bool:
     """Return whether a value is a sparse matrix, or a library's array with several dimensions."""
     kind = type(value)

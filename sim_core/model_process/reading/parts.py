@@ -32,6 +32,7 @@ from .categories import name_of
 from .clocks import is_clock, is_clock_name, possible_axes
 from .forms import (
     MAX_NAMED_ROWS,
+    IndexedSeries,
     Table,
     cells_by_label,
     fields_of,
@@ -91,6 +92,8 @@ class PartsReader:
             return
         if type(value) is Summary:
             self._take_summary(value, path)
+        elif type(value) is IndexedSeries:
+            self._take_indexed_numbers(value, path)
         elif len(path) > MAX_DEPTH or is_array(value):
             self._take_data(value, path)
         elif is_pandas_series(value):
@@ -308,16 +311,20 @@ class PartsReader:
             return
         table = table_of(series)
         assert table is not None
+        if has_labels and len(series):
+            is_small = series.index.is_unique and len(series) <= MAX_NAMED_ROWS
+            cells = {name_of_key(key): part for key, part in series.items()} if is_small else None
+            self._add_group(self._kept(table, path) | self._take_cells(cells, path))
+        else:
+            self._take_indexed_numbers(table, path)
+
+    def _take_indexed_numbers(self, table: Table, path: Path) -> None:
+        """Keep a table of an index and values, and the values as a series along that index."""
         group = self._kept(table, path)
         *index, values = table.columns.values()
         name = ".".join(path) or "result"
-        if not len(series):
-            return
-        if has_labels:
-            is_small = series.index.is_unique and len(series) <= MAX_NAMED_ROWS
-            cells = {name_of_key(key): part for key, part in series.items()} if is_small else None
-            self._add_group(group | self._take_cells(cells, path))
-        elif (numbers := _numbers_in(values)) is not None and len(numbers) > MAX_SERIES:
+        numbers = _numbers_in(values) if table.n_rows else None
+        if numbers is not None and len(numbers) > MAX_SERIES:
             self._add_series(name, numbers, is_copied=False)
             self._add_group(group | {"series": [name], "columns": {name: list(table.columns)[-1]}})
         elif numbers is not None:

@@ -73,13 +73,14 @@ def answer(model: Target, request: Request, responses: IO[bytes]) -> Response:
     opened.begin()
     leave_forkserver()
     try:
-        for last in (
-            model.execute(request)
-            if request
-            else [cast("Response", dict(model.describe(), done=True))]
-        ):
-            if "done" not in last and "error" not in last:
-                send(responses, last)
+        with model.own_log(request):
+            for last in (
+                model.execute(request)
+                if request
+                else [cast("Response", dict(model.describe(), done=True))]
+            ):
+                if "done" not in last and "error" not in last:
+                    send(responses, last)
     except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
         return {"error": format_error(error), "own_variables": opened.own_variables()}
     return last | {

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager
 from functools import cached_property, partial
 from importlib.util import find_spec
 from pathlib import Path
@@ -10,10 +12,13 @@ from typing import TYPE_CHECKING
 
 from ..draws import DrawWatch
 from ..kinds.python_model import PythonModel
-from ..libraries import library_folders
+from ..libraries import copy, library_folders
 from ..messages import Description, Request, Response
+from ..position import POSITION
 from ..programs import is_script, may_be_started, parts_of
 from ..protocol import Unusable
+from ..startup._quorumlab_files import LOG_FOLDER
+from ..trackers.listening import listen_to_trackers, own_log
 from ..trials.by_hand import run_script
 from ..trials.guard import protect_shared_files
 from .late_imports import LateImports
@@ -37,6 +42,8 @@ class Target:
 
             self.python = PythonScript(text)
         self._draws = self.python and DrawWatch()
+        if self.python is not None:
+            listen_to_trackers()
 
     def move(self, moved: Callable[[str], str]) -> None:
         """Go on in another copy of the project. The model's own code has not been imported yet."""
@@ -80,6 +87,12 @@ class Target:
             return self.python.describe(may_import=False) | {"may_be_started": True}
         except (SyntaxError, Unusable):  # its first line may name another Python
             return self._commands[0].describe()
+
+    def own_log(self, request: Request) -> AbstractContextManager[None]:
+        """Return the context in which a request is answered, for what the model logs to trackers."""
+        top = copy().get("top", str(self.folder))
+        folder = os.environ[POSITION] + os.sep + LOG_FOLDER
+        return own_log(folder, top, may_send=request.get("may_send", False))
 
     def is_python(self, request: Request) -> bool:
         """Return whether a request runs the user's code in this interpreter, and not as another program."""

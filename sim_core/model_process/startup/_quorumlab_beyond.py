@@ -61,7 +61,10 @@ LIKE_PROGRAMS = frozenset((
 """Modules that can connect unobserved, but are mostly loaded for local work. They count as programs."""
 STARTS_THE_MODEL = "quorumlab_worker.kinds.commands"
 """The module that starts a model which is a command or a program."""
-CONNECTS = ("socket.connect", "socket.sendto")
+CONNECTS = ("socket.connect", "socket.sendto", "http.client.send")
+"""The last shows a request for data over a connection that was opened only for logging."""
+LOGGING_OF_MLFLOW = ("log_", "set_", "create_", "start_run", "end_run", "get_experiment")
+"""The names of MLflow's functions that bring no data begin like this."""
 
 
 class VariableWatch:
@@ -143,7 +146,20 @@ def may_bring_data(frame: Any) -> bool:
         return True
     is_internal = use.module_of(frame) in ASK_THIS_MACHINE or _package_of(frame) in ASK_THIS_MACHINE
     is_known = _package_of(frame) in SELF_CONTAINED and _is_of_library(frame.f_code.co_filename)
-    return not (is_internal or is_known or use.is_called_by_quorumlab(frame))
+    return not (is_internal or is_known or use.is_called_by_quorumlab(frame) or _only_logs(frame))
+
+
+def _only_logs(frame: Any) -> bool:
+    """Return whether libraries act for one of MLflow's logging functions."""
+    while frame and (
+        _is_of_library(frame.f_code.co_filename)
+        or frame.f_code.co_filename.startswith((*use.STANDARD_FOLDERS, "<"))
+    ):
+        is_of_tracking = use.module_of(frame).startswith("mlflow.tracking.")
+        if is_of_tracking and frame.f_code.co_name.startswith(LOGGING_OF_MLFLOW):
+            return True
+        frame = frame.f_back
+    return False
 
 
 def _is_of_library(file: str) -> bool:

@@ -101,6 +101,8 @@ EVENTS = frozenset(
         "subprocess.Popen",
     )
 ).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE, beyond.CONNECTS)
+LOG_FOLDER = "logged"
+"""Beside the files of `position`. It has what the run has logged, see `trackers`."""
 TYPE_BITS = 0o170000  # these three are as in the module `stat`
 REGULAR_FILE = 0o100000
 FOLDER = 0o040000
@@ -128,6 +130,12 @@ class Watch:
         if self._marks and path.startswith(self._marks):
             return False
         if top and path.startswith(f"{top}{os.sep}{numba_cache.FOLDER}"):
+            return False
+        if (
+            top
+            and path.startswith(top + use.BYTECODE)
+            and f"{os.sep}{LOG_FOLDER}" in path[len(top) :]
+        ):
             return False
         return path != self.journal and (_is_own(path) or (top != "" and path.startswith(top)))
 

@@ -47,6 +47,8 @@ from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.system.machine.files import replace
 
 PRINTED = "printed.txt"
+LOGGED = "logged.csv"
+"""The values that a failed run has logged to a tracker."""
 FAILURE = "failure.txt"
 """The file whose first line says where and when a run failed. The reason follows."""
 FAILED = ".failed"

@@ -137,7 +137,7 @@ def _advance(
     try:
         cuts = frozenset().union(*map(shared.cuts, specs))
         for segment in simulate_replicates(
-            specs, checkpoints, cuts=cuts, start=runs.start, **options
+            specs, checkpoints, cuts=cuts, start=runs.start, is_stored=True, **options
         ):
             shared.keep(segment)
             if len(batch) > 1:

@@ -6,6 +6,7 @@ that is not enough on one *trial* of a few steps. A setting of the user's always
 - `detect.py` decides the kind of model, the number of steps, what ends a run, and when it is read.
 - `seeds.py` decides which parameters take a seed.
 - `given_seeds.py` checks that the seeds of an experiment fit those parameters, and are not shared.
+- `result_file.py` refuses a `collect.file` whose format cannot be read.
 - `attribute_advice.py` proposes a function for a class that cannot be bound as it is.
 - `trials/` has the short runs that these decisions and the checks before an experiment need.
 

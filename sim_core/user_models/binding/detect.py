@@ -66,6 +66,7 @@ from quorumlab.sim_core.user_models.settings.binding import (
     FirstLook,
     Kind,
     takes_steps,
+    trackers_among,
     warning_fields,
 )
 from quorumlab.sim_core.user_models.settings.external import (
@@ -137,6 +138,9 @@ def detected(
         guessed=_true_keys(guessed),
         extras=(FURTHER_PLACES,) if seeds.has_further_places else (),
         confirmed=("seed_parameter", "further_seeds") if seeds.is_confirmed else (),
+        trackers=trackers_among(description.get("libraries", ()))
+        if kind not in ("command", "program")
+        else (),
         trial=trial,
         can_end=kind == "agentpy" and not method,
         max_steps=max_steps_of(settings, description) if steps == OPEN else None,

@@ -45,7 +45,7 @@ from quorumlab.sim_core.user_models.settings.run_length import steps_to_request
 
 SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed", "max_steps")
 """The fields of the binding that the model's process needs."""
-ALWAYS_READ = ("states", "arrays", "dictionaries")
+ALWAYS_READ = ("states", "arrays", "dictionaries", "logged")
 ALWAYS_READ_SINCE = 3
 """A run with an earlier stamp reads only those that its binding has among its `extras`."""
 

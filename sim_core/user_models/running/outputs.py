@@ -49,7 +49,7 @@ from quorumlab.sim_core.user_models.process.shared_writing import (
 )
 from quorumlab.sim_core.versions.fingerprints import TOO_MANY
 from quorumlab.sim_core.versions.mentions import absolute
-from quorumlab.sim_core.versions.private_copy.collection import collect_outputs, own_tracking
+from quorumlab.sim_core.versions.private_copy.collection import collect_outputs
 from quorumlab.sim_core.versions.private_copy.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.use import Record, Use
 
@@ -191,8 +191,7 @@ class RunFolder:
         end_writing(checkout, opened)
         expect_no_other_writer(checkout, opened, self._began_ns)
         expect_steady_inputs(checkout, self._inputs.changed(self.manifest))
-        warnings = [*own_tracking(Path(output.name) for output in found)]
-        collected = Collected(outputs=(*found,), warnings=warnings)
+        collected = Collected(outputs=(*found,))
         self._take_contents(found, collected)
         return collected
 

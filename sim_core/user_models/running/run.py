@@ -49,7 +49,7 @@ from quorumlab.sim_core.model_interface.reassigned import REASSIGNED, reassignme
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
-from quorumlab.sim_core.runs.files.run_files import PRINTED
+from quorumlab.sim_core.runs.files.run_files import LOGGED, PRINTED
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.records.stored import stored_group
 from quorumlab.sim_core.settings.metrics.names import stored_name
@@ -251,6 +251,7 @@ class ExternalRun(SeparateProcess):
         except OSError as error:
             files = {NOT_KEPT: f"Its files cannot be read: {error}\n".encode(errors="replace")}
         files |= {PRINTED: printed} if printed else {}
+        files |= {LOGGED: logged} if (logged := process.logged.as_csv()) else {}
         return Evidence(process.step, process.last_stack, files)
 
     def _can_save(self) -> bool:
@@ -308,7 +309,10 @@ class ExternalRun(SeparateProcess):
         is_cheap = self._loaded.start_seconds <= PROOF_SHARE * (time.monotonic() - self._began)
         is_due = is_cheap or not self._options.times_checkpoints
         if is_due and self._binding.kind != "program":
-            request = self._request(resume_from(response)) | {"steps": saved.step}
+            request = self._request(resume_from(response)) | {
+                "steps": saved.step,
+                "may_send": False,
+            }
             prove(self._loaded, self._settings, request, lambda: self._after_step(self._step))
         parts = take_parts(response)
         if self._loaded.cannot_resume is not None:
@@ -353,6 +357,8 @@ class ExternalRun(SeparateProcess):
             details["draws_nothing"] = True
         if source := done.get("source"):
             details["source"] = source
+        if logged := done.get("logged"):
+            details["logged"] = logged
         if (mesa_seed := done.get("mesa_seed")) is not None:
             details["mesa_seed"] = mesa_seed
         if own_seeds := done.get("own_seeds"):
@@ -428,6 +434,7 @@ class ExternalRun(SeparateProcess):
         every = by_default if options.times_checkpoints else options.checkpoint_every
         return prepared_request(self._settings, self._replicate, self._loaded) | {
             "checkpoint_every": every if saves else None,
+            "may_send": options.may_send,
             "saves": saves,
             "resume": resume,
             "warm_up_end": None if self._warm_up.obstacle else self._warm_up.end,

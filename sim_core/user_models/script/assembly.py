@@ -37,11 +37,19 @@ from quorumlab.sim_core.model_process.calling import (
 from quorumlab.sim_core.model_process.reading import (
     cell_rules,
     leaves,
+    logged,
     numpy_files,
     parquet,
     tables,
     text,
     units,
+)
+from quorumlab.sim_core.model_process.trackers import (
+    listening,
+    of_mlflow,
+    of_tensorboard,
+    of_wandb,
+    value_log,
 )
 from quorumlab.sim_core.user_models.script.parts import (
     agents,
@@ -62,6 +70,11 @@ MODULES = (
     seed_calls,
     command_seeds,
     editing,
+    value_log,
+    of_mlflow,
+    of_wandb,
+    of_tensorboard,
+    listening,
     agents,
     reading,
     units,
@@ -70,6 +83,7 @@ MODULES = (
     parquet,
     numpy_files,
     text,
+    logged,
     leaves,
     protocol,
     intervention,
@@ -78,7 +92,7 @@ MODULES = (
     reporters,
     hooks,
 )
-"""The last seven lend only a few names. No name is defined in two of the others."""
+"""The last eight lend only a few names. No name is defined in two of the others."""
 
 
 class Definition(NamedTuple):

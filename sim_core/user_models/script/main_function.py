@@ -22,7 +22,7 @@ name wins, so the order of places matters.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from quorumlab.sim_core.model_process.calling.arguments import EMPTY, converted
@@ -69,6 +69,8 @@ class Found:
     """The seed that quorumlab gave to the first Mesa model that had none."""
     has_unseeded: bool = True
     """Whether the model may make a generator without a seed."""
+    logged: Sequence[str] = ()
+    """The metrics that come from a tracker."""
 
 
 @dataclass(frozen=True)
@@ -95,6 +97,8 @@ class MainFunction:
         if reporters or self.request.get("intervention", {}).get("apply"):
             yield "start_folder = os.getcwd()"  # the model may leave it before these are loaded
         if binding_of(self.settings).is_python:
+            if binding_of(self.settings).trackers or self.found.logged:
+                yield "listen_in_script()"
             yield from self._watch_seeds()
             yield from self._load_and_seed()
             yield from self._seed_mesa()
@@ -484,8 +488,11 @@ class MainFunction:
         return [line] if self.settings.collect.reporters else []
 
     def _reported(self) -> list[str]:
-        """Return the place of `collect.reporters`, or none."""
-        return ["reported"] if self.settings.collect.reporters else []
+        """Return the places of what the model has logged and of `collect.reporters`, if any."""
+        names = list(self.found.logged)
+        is_stepped = binding_of(self.settings).is_stepwise
+        logged = [f"logged_in_script({names!r}, is_stepped={is_stepped})"] if names else []
+        return logged + (["reported"] if self.settings.collect.reporters else [])
 
     def _read_named(self) -> list[str]:
         """Return the line that reads `collect.attributes` into the variable `named`, or none."""

@@ -30,7 +30,7 @@ If you change a guess, raise the stamp (`stamp.py`). These fields do affect the 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from operator import not_
 from typing import Any, Literal
 
@@ -49,6 +49,13 @@ FURTHER_PLACES = "nested_seeds"
 INITIAL_STATE = "initial_state"
 """The extra for a model that collects its initial state within its first step."""
 STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"
+TRACKERS = {
+    "mlflow": "MLflow",
+    "wandb": "Weights & Biases",
+    "tensorboard": "TensorBoard",
+    "tensorboardX": "TensorBoard",
+}
+"""The name of each tracker, by its library."""
 
 
 class FirstLook(Frozen):
@@ -109,6 +116,8 @@ class Binding(Frozen):
     """The collectors whose reporters are read again after each step. `*` stands for all."""
     names: tuple[str, ...] = ()
     """Of the parts of a returned tuple."""
+    trackers: Added[tuple[str, ...]] = Field((), exclude_if=not_)
+    """The trackers that the model imports, such as MLflow."""
     own_way: str | None = None
     """A method such as `run()` that the class has, and that is not used."""
     if_untried: str | None = None
@@ -154,3 +163,8 @@ def warning_fields(doubts: Sequence[Doubt]) -> dict[str, Any]:
 def takes_steps(kind: Kind, method: str) -> bool:
     """Return whether quorumlab counts the steps of such a model."""
     return kind in ("steps", "agentpy", "program") and not method
+
+
+def trackers_among(libraries: Collection[str]) -> tuple[str, ...]:
+    """Return the names of the trackers among a model's libraries."""
+    return tuple(dict.fromkeys(name for library, name in TRACKERS.items() if library in libraries))

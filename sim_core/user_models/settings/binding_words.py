@@ -45,7 +45,7 @@ def binding_lines(settings: ExternalSettings, binding: Binding) -> list[tuple[st
     lines = [
         ("model", f"{name_of(settings.program)}, {_runs_by(settings, binding)}"),
         ("seed", _seed(binding)),
-        ("metrics", _metrics(settings, binding)),
+        ("metrics", _metrics(settings, binding) + _logged(binding)),
     ]
     files = [*filter(None, [settings.parameter_file]), *settings.templates]
     if files:
@@ -170,6 +170,12 @@ def _metrics(settings: ExternalSettings, binding: Binding) -> str:
     if binding.source == "attributes" and not is_named:  # the reporters take their place
         return reporters
     return f"{reporters}; also {_own_metrics(settings, binding)}"
+
+
+def _logged(binding: Binding) -> str:
+    return (
+        f"; also from what it logs to {' or '.join(binding.trackers)}" if binding.trackers else ""
+    )
 
 
 def _own_metrics(settings: ExternalSettings, binding: Binding) -> str:

@@ -216,6 +216,7 @@ class Subject:
                 first.details.get("source"),
                 mesa_seed,
                 first.details.get("has_unseeded", False),
+                first.details.get("logged", ()),
             )
             request = self.request(number)
             steps = request["steps"]

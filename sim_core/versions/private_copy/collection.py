@@ -8,7 +8,6 @@ from pathlib import Path
 
 from quorumlab.sim_core.model_interface.outputs import Output
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.fingerprints import sha256_of_part
 from quorumlab.sim_core.versions.private_copy.checkout import Checkout, Content
 from quorumlab.sim_core.versions.private_copy.manifest import Opened
@@ -35,18 +34,3 @@ def collect_outputs(
 
 def _begins_with(path: Path, content: Content) -> bool:
     return sha256_of_part(path, 0, content.size) == content.sha256
-
-
-def own_tracking(written: Iterable[Path]) -> Iterator[Doubt]:
-    """Yield a note if a run has written to the places where MLflow logs by default.
-
-    The model is not redirected to the workspace's database. MLflow has no public setting for a client's
-    artifact folder, and trials and dry runs would write into the user's database.
-    """
-    if any(path.name == "mlflow.db" or "mlruns" in path.parts for path in written):
-        yield Doubt(
-            "own-tracking",
-            "The model logs to MLflow in its private copy of the project, so MLflow will not show all runs",
-            advice="Start a server, for example with quorumlab up, and give its address to "
-            "mlflow.set_tracking_uri() in the model",
-        )

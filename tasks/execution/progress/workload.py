@@ -13,6 +13,7 @@ from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.activity import Activity, Executing
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.worker.watch import Heartbeat
+from quorumlab.sim_core.text.escaping import for_terminal
 
 
 @dataclass
@@ -32,6 +33,13 @@ class _Worker:
         """Whether the last heartbeat said that an unfinished run is compiling the model."""
         beat = self.heartbeat
         return beat is not None and beat.is_compiling and beat.run_key in self.runs
+
+    @property
+    def logged(self) -> str:
+        """The latest values that an unfinished run has logged, as of the last heartbeat."""
+        beat = self.heartbeat
+        values = beat.look.logged if beat is not None and beat.run_key in self.runs else ()
+        return ", ".join(f"{for_terminal(name)} {value:.4g}" for name, value in values)
 
     def current(self) -> tuple[tuple[str, ...], int]:
         """Return the keys of the runs that the worker is executing, and their current step.
@@ -139,6 +147,7 @@ class Workload:
                     usual_seconds,
                     worker.is_compiling,
                     worker.process_id,
+                    worker.logged,
                 )
                 entries.append((spec.point, first_step, run))
                 waiting[spec.point] -= len(keys)

@@ -74,6 +74,7 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
             row.details.get("source"),
             row.details.get("mesa_seed"),
             row.details.get("has_unseeded", False),
+            row.details.get("logged", ()),
         )
     _warn_of_changed_files(loaded, row, console)
     return script_of(

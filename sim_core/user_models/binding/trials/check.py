@@ -198,6 +198,7 @@ class Check:
             done.get("source"),
             done.get("mesa_seed"),
             done.get("has_unseeded", False),
+            done.get("logged", ()),
         )
         script = script_of(settings, self._replicate, loaded, found, ask, steps=steps)
         return request | {"task": "script", "script": script}

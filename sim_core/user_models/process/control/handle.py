@@ -62,6 +62,7 @@ from quorumlab.sim_core.system.machine.processes import (
     start_tree,
 )
 from quorumlab.sim_core.text.causes import OUTPUT
+from quorumlab.sim_core.user_models.process.control.logged import LoggedValues
 from quorumlab.sim_core.user_models.process.control.printed import PrintedOutput
 from quorumlab.sim_core.user_models.process.control.shared_libraries import (
     ForkedModel,
@@ -81,7 +82,9 @@ MAX_LINES = 10
 NO_DISPLAY = {"MPLBACKEND": "Agg"}
 """This replaces an inherited backend. `plt.show()` must not wait for a window, and Jupyter's kernel names a
 backend that the model's Python may lack."""
-DEFAULTS = NO_DISPLAY | ({} if IS_UNIX else {"PYTHONIOENCODING": "utf-8"})
+NO_TELEMETRY = {"MLFLOW_DISABLE_TELEMETRY": "true"}
+"""Otherwise MLflow reports each run's calls to its makers, also those of trials and checks."""
+DEFAULTS = NO_DISPLAY | NO_TELEMETRY | ({} if IS_UNIX else {"PYTHONIOENCODING": "utf-8"})
 """Environment of a model. `print` must take any character, as it does in a console of Windows."""
 MAX_GROWTH_MB = 1_000
 """Memory growth since the first run above which the process is replaced."""
@@ -140,6 +143,7 @@ class ModelProcess:
         (position / STEP).write_bytes(bytes(STEP_BYTES))
         (position / STACK).touch()
         self._step = step_counter(position)
+        self.logged = LoggedValues(position)
         environment = inherited_variables() | NO_DISPLAY | variables
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python, own_folder, environment)
@@ -241,6 +245,8 @@ class ModelProcess:
             ModelFailed: the model raised an exception, or its process exited or exceeded `max_mb`.
         """
         self._output.replace()
+        if not is_sent:
+            self.logged.clear()
         self._step[0] = (request.get("resume") or {}).get("step", 0)
         finished = False
         self._is_answering = True
@@ -367,7 +373,7 @@ class ModelProcess:
 
     def look(self) -> Look:
         """Say where the current run stands. Any thread may ask."""
-        return Look(self.step, self.stack, self._output.news())
+        return Look(self.step, self.stack, self._output.news(), self.logged.latest())
 
     def _drop_old_output(self) -> None:
         """Cut the output short, while the model is paused so that none of the newest is lost."""
