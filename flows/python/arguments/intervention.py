@@ -64,6 +64,11 @@ class InterventionArgument:
             if callable(function) and Cells.of(function).functions_in(function)
         }
 
+    def imported(self) -> list[object]:
+        """Return the functions that the runs import."""
+        functions = filter(callable, self._functions)
+        return [each for each in functions if not Cells.of(each).functions_in(each)]
+
     def rows(self, places: Mapping[str, str]) -> list[tuple[Override, ...]]:
         """Return a row for each combination of the intervention's values.
 

@@ -23,9 +23,8 @@ from quorumlab.flows.config.parse.spelling import override_value, quoted
 from quorumlab.flows.environment import is_in_flow, worker_overrides
 from quorumlab.flows.python.arguments.intervention import InterventionArgument
 from quorumlab.flows.python.arguments.parameters import Parameters
-from quorumlab.flows.python.copying.earlier_runs import Place
 from quorumlab.flows.python.copying.model_file import POLICIES
-from quorumlab.flows.python.copying.ways import way_to_the_runs
+from quorumlab.flows.python.copying.ways import check_same_values, way_to_the_runs
 from quorumlab.flows.python.notebook.kernel import is_in_cells
 from quorumlab.flows.python.reading.load_results import chosen_workspace
 from quorumlab.sim_core.errors import ConfigurationError
@@ -144,6 +143,8 @@ class Arguments:
         )
         model_overrides, policy_locations = self._model_overrides(parameters, change.from_cells())
         changes = list(change.rows(policy_locations))
+        for function in change.imported():
+            check_same_values(function, self._workspace_folder())
         rows = [[*row, *change_row] for row in rows for change_row in changes]
         self.parts = [row_parts for row_parts in parameters.parts for _ in changes]
         # A notebook cell is run again after each edit, with the same experiment name. A command
@@ -205,23 +206,10 @@ class Arguments:
         """
         converters = dict.fromkeys(parameters.literals, LITERAL)
         _expect_python(self.model, [*converters, *parameters.choices])
-        grids = (
-            self.parameters
-            if parameters.parts
-            else []
-            if parameters.is_table
-            else [self.parameters or {}]
-        )
-        given = [value for grid in grids for value in grid.values()]
-        passed = [
-            v
-            for argument in given
-            for v in (argument, *(argument if type(argument) is list else ()))
-        ]
         choices: dict[str, Mapping[str, object]] = dict(parameters.choices)
         if policies:
             choices[POLICIES] = policies
-        way = way_to_the_runs(self.model, choices, passed, self._place(), self._files)
+        way = way_to_the_runs(self.model, choices, self._workspace_folder(), self._files)
         self.warnings += way.warnings
         converters |= way.lookups
         locations = {label: converters.pop(f"{POLICIES} {label}") for label in policies}
@@ -230,13 +218,12 @@ class Arguments:
         ]
         return [*way.overrides, *classes], locations
 
-    def _place(self) -> Place:
-        """Return the workspace and experiment name, as far as the arguments determine them."""
+    def _workspace_folder(self) -> Path:
+        """Return the workspace, as far as the arguments determine it."""
         values = {
             key_of(override): override.partition("=")[2].strip("'\"") for override in self.overrides
         }
-        workspace = chosen_workspace(self.workspace or values.get("workspace"))
-        return Place(workspace, str(self.settings["name"] or values.get(KEYS["name"], "")))
+        return chosen_workspace(self.workspace or values.get("workspace"))
 
 
 def within_overrides(within: str | Sequence[str] | None) -> list[str]:

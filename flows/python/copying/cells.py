@@ -107,6 +107,13 @@ class Cells:
             return value.__globals__ is self.variables
         return isinstance(value, type) and value.__module__ == self.module_name
 
+    def is_home_of(self, model: object) -> bool:
+        """Return whether a model is a function or class from a cell, with or without decorators."""
+        is_named = (
+            callable(model) and hasattr(model, "__qualname__") and not hasattr(model, "__self__")
+        )
+        return is_named and (self.has_defined(model) or bool(self.functions_in(model)))
+
     def functions_in(self, value: object) -> list[FunctionType]:
         """Like `bytecode.functions_in`, but return only functions that were defined in a cell."""
         return list(filter(self.has_defined, functions_in(value)))
@@ -195,15 +202,6 @@ class Cells:
         """The call stack, from the outermost frame inwards."""
         innermost = sys._current_frames()[threading.main_thread().ident or 0]  # noqa: SLF001 - documented
         return [frame for frame, _ in traceback.walk_stack(innermost)][::-1]
-
-    @property
-    def visible(self) -> dict[str, Any]:
-        """The global variables, plus the local variables of running functions such as `main()`."""
-        variables = dict(self.variables)
-        for frame in self.frames:
-            if frame.f_globals is self.variables:
-                variables |= frame.f_locals
-        return variables
 
     @cached_property
     def _statements(self) -> list[ast.AST]:

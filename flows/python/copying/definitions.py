@@ -45,8 +45,9 @@ import numpy as np
 from quorumlab.flows.python.copying.cells import CannotCarry, Cells, FunctionNode, is_source_of
 from quorumlab.flows.python.copying.draft import Draft
 from quorumlab.flows.python.copying.module_parts import ModuleParts
-from quorumlab.flows.python.copying.outline import enclosed_by, members_of, outline
+from quorumlab.flows.python.copying.outline import outline
 from quorumlab.flows.python.copying.values import IN_THE_MODEL, Values
+from quorumlab.flows.python.imported.bytecode import enclosed_by, members_of
 from quorumlab.flows.python.imported.sources import FUNCTIONS
 from quorumlab.sim_core.errors import ConfigurationError
 

@@ -27,13 +27,14 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 
 from quorumlab.flows.python.copying.cells import Cells
+from quorumlab.flows.python.copying.fingerprints import Variable
 from quorumlab.flows.python.copying.module_parts import CONTAINERS, all_parts
-from quorumlab.flows.python.copying.outline import members_of
 from quorumlab.flows.python.copying.tracing import ANY, Change, Known, Scope, Slot, Tracer, slot_of
+from quorumlab.flows.python.imported.bytecode import members_of
 
 
 class History:
@@ -42,7 +43,7 @@ class History:
     def __init__(self, cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]) -> None:
         """Trace `blocks`, of which the last is the cell or script that is being executed."""
         self.cells = cells
-        self._model = model
+        self.model = model
         self._caller = Tracer(cells, model)
         for block in blocks[:-1]:
             self._caller.block(block, Scope(cells.variables))
@@ -50,10 +51,13 @@ class History:
         for block in blocks[-1:]:
             self._caller.block(block, Scope(cells.variables, last_line=next(lines, sys.maxsize)))
 
-    @property
-    def changed_by_caller(self) -> list[tuple[ast.AST, Change]]:
-        """The latest change of each slot outside the calls of the model, with its statement."""
-        return list(self._caller.latest.values())
+    def has_caller_changed(self, variable: Variable) -> bool:
+        """Return whether the caller's source shows a change of a variable, outside calls of the model."""
+        return _has_changed(self._caller, variable)
+
+    def may_a_call_have_changed(self, variable: Variable) -> bool:
+        """Return whether the caller has called the model, or the model's source changes a variable."""
+        return self._caller.is_model_called or _has_changed(self._call, variable)
 
     @property
     def changed_by_calls(self) -> list[Change]:
@@ -72,41 +76,34 @@ class History:
         clean = call.renewed | self._caller.resets | (call.resets & emptied)
         return [c for c in changes if call.has_read(c) and not _is_reset(c, clean)]
 
-    def in_doubt(self, names: Collection[str], copied: Collection[int]) -> list[str]:
+    def in_doubt(self, variables: Mapping[str, Variable], copied: Collection[int]) -> list[str]:
         """Return the variables that earlier calls may have changed without evidence in the source.
 
         Args:
-            names: The caller's variables, functions and classes that the model file has.
+            variables: The variables, functions and classes that the model file has, by their names there.
             copied: The IDs of the objects whose contents the model file has.
         """
         if not self._caller.is_model_called:
             return []
-        variables = self.cells.variables
         traced = self._caller.resets | self._call.changes.keys()
         holders = {holder for holder, _ in traced}
         found = []
-        for name in sorted(names):
-            way = (slot_of(variables, name),)
-            for known in self._data_in(Known(variables[name], name, way)):
+        for label, variable in sorted(variables.items()):
+            way = (slot_of(variable.owner, variable.name),)
+            for known in self._data_in(Known(variable.value, label, way)):
                 parts = set(map(id, all_parts(known.value)))
                 is_traced = not (traced.isdisjoint(known.way) and holders.isdisjoint(parts))
                 if not is_traced and not parts.isdisjoint(copied):
                     found.append(known.label)
         return found
 
-    def is_input(self, change: Change) -> bool:
-        """Return whether the model reads a changed value, and never changes it itself."""
-        holder, key = change.way[-1]
-        is_read_only = self._call.changes.keys().isdisjoint({(holder, key), (holder, ANY)})
-        return is_read_only and self._call.has_read(change)
-
     @cached_property
     def _call(self) -> Tracer:
         """The trace of a call of the model."""
         variables = self.cells.variables
-        name = getattr(self._model, "__name__", "")
+        name = getattr(self.model, "__name__", "")
         tracer = Tracer(self.cells)
-        tracer.follow(Known(self._model, name, (slot_of(variables, name),)), {}, Scope(variables))
+        tracer.follow(Known(self.model, name, (slot_of(variables, name),)), {}, Scope(variables))
         return tracer
 
     def _data_in(self, known: Known) -> Iterator[Known]:
@@ -123,6 +120,11 @@ class History:
             is_inner = getattr(value, "__qualname__", "") == f"{owner.__qualname__}.{name}"
             if is_inner or not self.cells.has_defined(value):
                 yield from self._data_in(member)
+
+
+def _has_changed(tracer: Tracer, variable: Variable) -> bool:
+    slot = slot_of(variable.owner, variable.name)
+    return any(slot in change.way for change in tracer.changes.values())
 
 
 def _is_reset(change: Change, resets: set[Slot]) -> bool:

@@ -31,6 +31,7 @@ import __future__
 
 import gc
 import hashlib
+import inspect
 import os
 import random
 import re
@@ -38,28 +39,31 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from functools import partial
+from enum import Enum
 from importlib.machinery import PathFinder
 from itertools import pairwise
 from pathlib import Path
 from types import ModuleType
 
 from quorumlab.flows.archive.contents.privacy import is_secret
-from quorumlab.flows.python.copying.cells import Cells
+from quorumlab.flows.python.copying.cells import CannotCarry, Cells
+from quorumlab.flows.python.copying.comparison import Comparison
 from quorumlab.flows.python.copying.definitions import Definitions, refusing
 from quorumlab.flows.python.copying.draft import Draft
+from quorumlab.flows.python.copying.fingerprints import Variable
 from quorumlab.flows.python.copying.left_state import History
-from quorumlab.flows.python.copying.lost_changes import (
-    LostChange,
-    aliases_changed,
-    inputs_changed,
-    lost_changes,
-)
+from quorumlab.flows.python.copying.library_calls import LibraryCalls
+from quorumlab.flows.python.copying.library_settings import LibrarySetting, library_settings
 from quorumlab.flows.python.copying.module_parts import ModuleParts
-from quorumlab.flows.python.copying.set_up import SetUp
-from quorumlab.flows.python.copying.tracing import Change
-from quorumlab.flows.python.imported.model_objects import expect_unchanged
-from quorumlab.flows.python.imported.sources import is_own, sources_of
+from quorumlab.flows.python.copying.new_import import NewImport
+from quorumlab.flows.python.copying.refusals import (
+    refusal_of_left_state,
+    refusal_of_library_calls,
+    refusal_of_variables,
+)
+from quorumlab.flows.python.copying.tracing import Change, slot_of
+from quorumlab.flows.python.imported.model_objects import check_not_edited, module_and_name_of
+from quorumlab.flows.python.imported.sources import Source, file_of, is_own, sources_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.protocol import IN_DOUBT, OF_CELLS, is_own_file
 from quorumlab.sim_core.system.folders.project import project_folder
@@ -87,10 +91,10 @@ class ModelFile:
     lookups: dict[str, str] = field(default_factory=dict)
     """For each parameter, the function that returns a value by its label, as `MODULE:NAME`."""
     generators: Sequence[str] = ()
-    lost: Sequence[LostChange] = ()
-    """The changes that cells have made to other modules, and that the file does not reproduce."""
-    left_state: Sequence[str] = ()
-    """The variables in the file that may hold state from an earlier call of the model."""
+    changed: Sequence[str] = ()
+    """The variables of other modules that the file sets, because an import gives other values."""
+    unexplained: Sequence[str] = ()
+    """Those of `changed` that the caller's code cannot reach, as after an edit of a data file."""
 
     @contextmanager
     def in_place(self) -> Iterator[None]:
@@ -145,124 +149,197 @@ def path_of_file(title: str, cells: Cells, model: object) -> Path:
     return folder / f"{title}{OF_CELLS}.py"
 
 
-def model_file(
-    title: str,
-    model: object,
-    choices: Choices,
-    passed: Sequence[object] = (),
-    home: ModuleType | None = None,
-) -> ModelFile:
-    """Generate the file for a model from `__main__` and for objects among the parameter values.
+def model_file(title: str, model: object, choices: Choices, workspace: Path) -> ModelFile:
+    """Generate the file for a model, and for objects among the parameter values.
+
+    A model from `__main__` is copied into the file. Any other is imported by it, if at all.
 
     Args:
         title: The start of the file's name, usually the name of the model.
         model: The function or class, or None if the file needs only parameter values.
         choices: For each parameter that takes objects, its values by label.
-        passed: The objects that are passed as parameters. The runs get them in their current state,
-            so changes to them cause no refusal.
-        home: The module of the model, if the model is imported by the runs rather than copied.
+        workspace: The workspace, which a private copy of the project leaves out.
 
     Raises:
-        ConfigurationError: Something that the model or the values need cannot be copied.
+        ConfigurationError: The runs cannot get something that the model or the values need.
     """
-    random_state = random.getstate()
     cells = Cells.of(model)
-    shared = dict[int, object]()
-    path = path_of_file(title, cells, model)
-    write_draft = partial(_write_draft, cells, path, model, choices, shared)
-    try:
-        # The first draft shows which values are shared, and which modules the model uses.
-        writer, name, lookups = write_draft(ModuleParts(cells, ()))
-        modules = _with_imports(writer.draft.modules | ({home.__name__} if home else set()))
-        set_up = SetUp(cells, modules) if model else None
-        parts = ModuleParts(cells, modules)
-        aliases = aliases_changed(cells, parts) if model else []
-        changed_parts = [alias.value for alias in aliases if parts.place_of(alias.value)]
-        n_further_drafts = 0
-        if shared or any(map(parts.place_of, writer.copied.values())):
-            n_further_drafts = 1
-        if changed_parts or (set_up and set_up.carried):  # these may reveal more shared values
-            n_further_drafts = 2
-        for _ in range(n_further_drafts):
-            writer, name, lookups = write_draft(parts, set_up, changed_parts)
-    finally:
-        random.setstate(random_state)  # executing the draft has drawn seeds from it
-        gc.collect()  # removes the draft's classes from the `__subclasses__()` of their bases
-    draft = writer.draft
-    user_modules = _user_modules(writer.draft.modules)
-    expect_no_secret([*draft.head, *draft.statements])
     history = History(cells, model, cells.blocks if model else [])
-    by_calls = history.changed_by_calls
-    assigned = set_up.changed_names if set_up else set()
-    # These variables may differ from their files: the script has set them on purpose, or a call of
-    # the model has changed them.
-    changed = {
-        *assigned,
-        *(key for change in by_calls for _, key in change.way if type(key) is str),
+    drafts = _Drafts(cells, title, model, choices)
+    drafts.write()
+    compared = [source.module.__name__ for source in drafts.sources]
+    comparison = None
+    settings = [
+        setting
+        for setting in library_settings()
+        if model and not setting.is_default and setting.library in {*drafts.packages, "decimal"}
+    ]
+    if compared:
+        script = cells.script.path if cells.script else None
+        new_import = NewImport(workspace, drafts.path, drafts.code, compared, script=script)
+        statements = [node for block in cells.blocks for node in block]
+        comparison = Comparison(history, new_import, statements)
+        if comparison.missing:
+            raise refusal_of_variables(comparison.missing)
+        settings = comparison.settings if model else []
+    changed = comparison.changed if comparison else []
+    if changed or settings:
+        drafts.write(changed, settings)
+    writer = drafts.writer
+    if state := {c.label for c in history.left_state if _is_written(c, writer, changed)}:
+        raise refusal_of_left_state(sorted(state))
+    if comparison and changed and (different := comparison.still_different(drafts.code)):
+        raise refusal_of_variables(different)
+    copied = {
+        name: Variable("", name, cells.variables, cells.variables[name])
+        for name in vars(writer.draft.module).keys() & cells.variables.keys()
     }
-    changed |= parts.variables_with([*writer.copied.values(), *(c.holder for c in by_calls)])
-    for module in user_modules:
-        expect_unchanged(sources_of(module), title, is_from_cells=True, carried=changed)
-    first = [*_search_path(draft), *draft.head, *draft.imports]
-    in_doubt = history.in_doubt(vars(draft.module).keys() & cells.variables.keys(), writer.copied)
+    copied |= {_target_of(variable, writer): variable for variable in changed}
+    in_doubt = history.in_doubt(copied, writer.copied)
     comment = f"{IN_DOUBT} {' '.join(in_doubt)}\n" if in_doubt else ""
-    code = draft.first_line + _join_statements(["\n".join(first) + "\n", *draft.statements])
-    defined = (key for key, (_, value) in writer.names.items() if cells.has_defined(value))
-    reaching = {*writer.copied, *defined, *map(id, passed)}
-    aliases += inputs_changed(history, parts, user_modules, reaching)
-    state = {change.label for change in history.left_state if _is_written(change, writer, assigned)}
     return ModelFile(
-        path=path,
-        text=comment + code,
-        model=name,
-        lookups=lookups,
+        path=drafts.path,
+        text=comment + drafts.code,
+        model=drafts.name,
+        lookups=drafts.lookups,
         generators=sorted(set(writer.generators)),
-        lost=lost_changes(cells, user_modules, passed, set_up, aliases, writer.copied),
-        left_state=sorted(state),
+        changed=[variable.label for variable in changed],
+        unexplained=comparison.unexplained if comparison else [],
     )
 
 
-def _with_imports(modules: set[str]) -> set[str]:
-    """Return the given module names, plus the names of further imported modules.
+class _Drafts:
+    """Writes drafts of a model file in memory, until one has all that the earlier ones have shown."""
 
-    Imports are followed only through the user's modules, not through libraries.
-    """
-    sources = [source for module in _user_modules(modules) for source in sources_of(module)]
-    names = modules | {name for source in sources for name in source.imports()}
-    return names | {source.module.__name__ for source in sources}
+    def __init__(self, cells: Cells, title: str, model: object, choices: Choices) -> None:
+        self._cells = cells
+        self._title = title
+        self._model = model
+        self._choices = choices
+        self._is_copied = cells.is_home_of(model)
+        self._home = module_and_name_of(model) if model and not self._is_copied else None
+        self._shared = dict[int, object]()
+        self.path = path_of_file(title, cells, model if self._is_copied else None)
+        self.writer: Definitions
+        self.name = ""
+        """The name of the model in the latest draft."""
+        self.lookups: dict[str, str] = {}
+        self.packages: set[str] = set()
+        """The top-level packages that the file imports, directly or through the user's modules."""
+
+    @property
+    def sources(self) -> list[Source]:
+        """The user's modules that the runs import, and the model's own even if it is installed."""
+        modules = _user_modules(self.writer.draft.modules)
+        if self._home and file_of(self._home[0]).endswith(".py"):
+            modules.append(self._home[0])
+        found = {source.path: source for module in modules for source in sources_of(module)}
+        return list(found.values())
+
+    @property
+    def code(self) -> str:
+        """The source of the latest draft."""
+        draft = self.writer.draft
+        first = [*_search_path(draft), *draft.head, *draft.imports]
+        return draft.first_line + _join_statements(["\n".join(first) + "\n", *draft.statements])
+
+    def write(
+        self, changed: Sequence[Variable] = (), settings: Sequence[LibrarySetting] = ()
+    ) -> None:
+        """Write the file, with the given variables of other modules and settings of libraries.
+
+        Raises:
+            ConfigurationError: Something cannot be copied, or a module's file has been edited.
+        """
+        cells = self._cells
+        random_state = random.getstate()
+        try:
+            # The first draft shows which values are shared, and which modules the model uses.
+            self._write_draft(ModuleParts(cells, ()), None, changed, settings)
+            sources = self.sources
+            check_not_edited(sources, self._title, is_from_cells=True)
+            modules = self.writer.draft.modules | {source.module.__name__ for source in sources}
+            modules |= {name for source in sources for name in source.imports()}
+            self.packages = {name.partition(".")[0] for name in modules}
+            calls = LibraryCalls(cells, modules) if self._is_copied else None
+            if calls and calls.left_out:
+                raise refusal_of_library_calls(calls.left_out, is_script=bool(cells.script))
+            parts = ModuleParts(cells, modules)
+            n_further_drafts = 0
+            if self._shared or any(map(parts.place_of, self.writer.copied.values())):
+                n_further_drafts = 1
+            if changed or (calls and calls.carried):  # these may reveal more shared values
+                n_further_drafts = 2
+            for _ in range(n_further_drafts):
+                self._write_draft(parts, calls, changed, settings)
+        finally:
+            random.setstate(random_state)  # executing the draft has drawn seeds from it
+            gc.collect()  # removes the draft's classes from the `__subclasses__()` of their bases
+        expect_no_secret([*self.writer.draft.head, *self.writer.draft.statements])
+
+    def _write_draft(
+        self,
+        parts: ModuleParts,
+        calls: LibraryCalls | None,
+        changed: Sequence[Variable],
+        settings: Sequence[LibrarySetting],
+    ) -> None:
+        cells = self._cells
+        is_lazy = cells.variables.get("annotations") is __future__.annotations
+        draft = Draft(self.path, cells.variables, has_lazy_annotations=is_lazy)
+        writer = Definitions(cells, draft, self._shared, parts)
+        self.writer = writer
+        writer.changed = {id(variable.value) for variable in changed if _is_data(variable.value)}
+        if calls is not None:
+            calls.write(writer)
+        for library, statement, _ in settings:
+            name = writer.expression(sys.modules[library])
+            draft.add_unexecuted(statement.replace(f"{library}.", f"{name}."), {})
+        for variable in changed:
+            _add_variable(variable, writer)
+        if self._is_copied:
+            with refusing(f"model={self._title}"):
+                self.name = writer.expression(self._model)
+        elif self._home and (changed or settings):
+            module, self.name = self._home
+            first = self.name.partition(".")[0]
+            draft.add_import(module.__name__, first, first)
+        self.lookups = _add_choices(self._choices, writer)
+        writer.finish()
 
 
-def _is_written(change: Change, writer: Definitions, assigned: set[str]) -> bool:
+def _add_variable(variable: Variable, writer: Definitions) -> None:
+    """Add the statements that give a variable of another module its current value."""
+    try:
+        value = writer.expression(variable.value)
+    except (CannotCarry, RecursionError) as error:
+        reason = error.args[0] if isinstance(error, CannotCarry) else "it is nested too deeply"
+        raise refusal_of_variables([variable.key], reason) from error
+    writer.draft.add_unexecuted(f"{_target_of(variable, writer)} = {value}", {})
+
+
+def _target_of(variable: Variable, writer: Definitions) -> str:
+    return f"{writer.expression(sys.modules[variable.module])}.{variable.path}"
+
+
+def _is_data(value: object) -> bool:
+    return not isinstance(value, type | Enum | ModuleType) and not inspect.isroutine(value)
+
+
+def _is_written(change: Change, writer: Definitions, changed: Sequence[Variable]) -> bool:
     """Return whether a changed value is copied into the file, rather than imported by the runs."""
     cells = writer.cells
     holder = change.holder
     is_of_cells = holder is cells.variables or cells.has_defined(holder)
-    return is_of_cells or id(holder) in writer.copied or change.way[-1][1] in assigned
+    slots = {slot_of(variable.owner, variable.name) for variable in changed}
+    return is_of_cells or id(holder) in writer.copied or change.way[-1] in slots
 
 
-def _write_draft(
-    cells: Cells,
-    path: Path,
-    model: object,
-    choices: Choices,
-    shared: dict[int, object],
-    parts: ModuleParts,
-    set_up: SetUp | None = None,
-    changed_parts: Sequence[object] = (),
-) -> tuple[Definitions, str, dict[str, str]]:
-    """Write one draft of the model file in memory.
-
-    Return the draft's writer, the name of the model in the draft, and the value for
-    `ModelFile.lookups`.
-    """
-    is_lazy = cells.variables.get("annotations") is __future__.annotations
-    draft = Draft(path, cells.variables, has_lazy_annotations=is_lazy)
-    writer = Definitions(cells, draft, shared, parts)
+def _add_choices(choices: Choices, writer: Definitions) -> dict[str, str]:
+    """Add the objects among the parameter values, and return the value for `ModelFile.lookups`."""
+    draft = writer.draft
+    path = draft.path
     lookups = {}
-    if set_up is not None:
-        set_up.write(writer)
-    with refusing(f"model={path.stem.removesuffix(OF_CELLS)}"):
-        name = "" if model is None else writer.expression(model)
     for label, function in choices.get(POLICIES, {}).items():
         with refusing(f"the intervention {label}"):
             function_name = writer.expression(function)
@@ -279,12 +356,7 @@ def _write_draft(
             table = writer.expression({k: writer.as_it_is(values[k]) for k in sorted(values)})
             writer.add(f"def {lookup}(_label):\n    return {table}[_label]")
         lookups[parameter] = f"{path.stem}:{lookup}"
-    writer.finish()
-    for part in changed_parts:  # the model may read them only through their module
-        with refusing("".join(parts.place_of(part) or ())):
-            writer.expression(part)
-        writer.finish()
-    return writer, name, lookups
+    return lookups
 
 
 def expect_no_secret(statements: Iterable[str]) -> None:

@@ -31,6 +31,7 @@ import ast
 import sys
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import suppress
 from enum import Enum
 from functools import cached_property
 from types import FunctionType, MemberDescriptorType, ModuleType
@@ -39,22 +40,21 @@ from typing import Any
 import numpy as np
 
 from quorumlab.flows.python.copying.cells import Cells
+from quorumlab.flows.python.copying.fingerprints import ATOMS
 from quorumlab.flows.python.copying.lookups import is_of_own_module, module_of, value_at, words_in
-from quorumlab.flows.python.imported.differences import variables_of
-from quorumlab.flows.python.imported.sources import Source, is_own
+from quorumlab.flows.python.imported.sources import Source, is_own, variables_of
+from quorumlab.sim_core.model_process.known.namespaces import namespace_of
 
 Place = tuple[str, ...]
 """An access path: a module's name and the steps from there, such as
 `("config", ".SETTINGS", "['ward']")`."""
 CONTAINERS = (dict, list, set, deque)
-ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes})
 DISPLAYS = (ast.Dict, ast.List, ast.Set, ast.DictComp, ast.ListComp, ast.SetComp)
 MAX_PLACES = 4
 BY_POSITION = ".values()]["
-ABOUT_EXISTING = "# The object that another module holds, if its import has made one."
-EXISTING = f"""\
-def {{name}}(new, *places):
-    {ABOUT_EXISTING}
+EXISTING = """\
+def {name}(new, *places):
+    # The object that another module holds, if its import has made one.
     for place in places:
         try:
             found = place()
@@ -95,7 +95,9 @@ class ModuleParts:
         # lacks. So variables that functions assign are searched last, and variables that the script
         # mentions are searched first.
         root_modules = (sys.modules[name] for name in {place[0] for place, _ in roots})
-        reassigned = variables_of([Source(module) for module in root_modules if is_own(module)])
+        reassigned = variables_of(
+            [Source(module).tree for module in root_modules if is_own(module)]
+        )
         ranked: dict[tuple[bool, bool], list[tuple[Place, object]]] = {}
         for place, value in roots:
             name = place[1].removeprefix(".")
@@ -125,11 +127,6 @@ class ModuleParts:
         The later paths are fallbacks, in case the first does not exist after a fresh import.
         """
         return self._all_paths[id(value)][:MAX_PLACES]
-
-    def variables_with(self, values: Iterable[object]) -> set[str]:
-        """Return the variable and attribute names that occur in the access paths of `values`."""
-        places = (self._places.get(id(value), ()) for value in values)
-        return {step[1:] for place in places for step in place if step.startswith(".")}
 
     def _roots(self, modules: Collection[str]) -> Iterator[tuple[Place, object]]:
         packages = {name.partition(".")[0] for name in modules}
@@ -268,11 +265,12 @@ def _step_to(key: object, index: int) -> str:
 
 def _attributes_of(value: Any) -> dict[str, object]:
     kind = type(value)
-    stored = dict(vars(value)) if kind.__dictoffset__ else {}
-    for base in kind.__mro__:
-        if "__slots__" in vars(base):
-            slots = (n for n, m in vars(base).items() if isinstance(m, MemberDescriptorType))
-            stored |= {name: getattr(value, name, None) for name in slots}
+    stored = dict(namespace_of(value))
+    for base in (base for base in kind.__mro__ if "__slots__" in vars(base)):
+        for name, slot in vars(base).items():
+            if isinstance(slot, MemberDescriptorType):
+                with suppress(AttributeError):  # the slot is empty
+                    stored[name] = slot.__get__(value)
     attributes = {
         k: v for k, v in stored.items() if str(k).isidentifier() and not k.startswith("__")
     }

@@ -10,38 +10,24 @@ from __future__ import annotations
 import ast
 import warnings
 from datetime import date
-from enum import Enum, EnumType
+from enum import Enum
 from functools import lru_cache
 from numbers import Number
 from pathlib import PurePath
-from types import CellType, CodeType, FunctionType
+from types import CodeType, FunctionType
 from typing import Any
 
 import numpy as np
 
 from quorumlab.flows.python.copying.cell_source import tree_of
-from quorumlab.flows.python.imported.bytecode import codes_in, functions_in, instructions
+from quorumlab.flows.python.imported.bytecode import (
+    codes_in,
+    enclosed_by,
+    functions_in,
+    instructions,
+)
 
 MAX_DEPTH = 8
-ANNOTATE = "__annotate_func__"
-
-
-def members_of(owner: Any) -> dict[str, Any]:
-    """Return the attributes of a class or function, except Python's and libraries' internals."""
-    is_enum = isinstance(owner, EnumType)
-    private = "_" if is_enum else ("__", "_abc_")
-    members = {
-        name: member
-        for name, member in vars(owner).items()
-        if not name.startswith(private) or (isinstance(member, FunctionType) and name != ANNOTATE)
-    }
-    return members | dict(owner.__members__) if is_enum else members
-
-
-def enclosed_by(function: FunctionType) -> dict[str, Any]:
-    """Return the closure variables of a function, by name."""
-    pairs = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
-    return {name: cell.cell_contents for name, cell in pairs if cell != CellType()}
 
 
 def outline(value: Any, depth: int = 0) -> object:

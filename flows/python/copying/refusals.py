@@ -10,15 +10,17 @@ import ast
 from collections.abc import Sequence
 from pathlib import Path
 
-from quorumlab.flows.python.copying.lost_changes import LostChange
 from quorumlab.flows.python.imported.model_objects import model_text
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.protocol import LEFT_STATE, RESET_STATE
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.text.messages import listed, shortened
 
-GUARD = '`if __name__ == "__main__":`'
+AFTER_A_CHANGE = (
+    "If you have edited a file, reload its module. Write a change in memory into the file, or make it "
+    'a parameter. To run the files as they are, pass model="FILE.py:NAME"'
+)
 
 
 def refusal_of_left_state(names: Sequence[str]) -> ConfigurationError:
@@ -28,44 +30,42 @@ def refusal_of_left_state(names: Sequence[str]) -> ConfigurationError:
     )
 
 
-def refusal_of_guarded_code(program: str, file: str, names: Sequence[str]) -> ConfigurationError:
-    """Return the error for a script that cannot be copied, and whose guard may change variables."""
-    return ConfigurationError(
-        f"the runs import {file}, so they would miss what is done to {listed(names)} under {GUARD}",
-        subjects=tuple(names),
-        advice=f'If the model needs that, move it above that line. Otherwise pass model="{program}"',
-    )
-
-
 def refusal_of_library_settings(statements: Sequence[ast.AST], model: object) -> ConfigurationError:
     """Return the error for an imported model whose libraries the caller has configured."""
-    lines = " and ".join(f"`{LostChange(statement, '').line}`" for statement in statements)
     path, _, name = str(model_text(model)).rpartition(":")
     file = relative_name(Path(path), project_folder())
     return ConfigurationError(
-        f"{lines} would not reach the runs, which import {file} again",
+        f"{_lines(statements)} would not reach the runs, which import {file} again",
         advice=f'If the model needs that, add it to {file}. In either case, pass model="{file}:{name}"',
     )
 
 
-def refusal_of_lost_changes(
-    changes: Sequence[LostChange], *, is_script: bool
+def refusal_of_library_calls(
+    statements: Sequence[ast.AST], *, is_script: bool
 ) -> ConfigurationError:
-    """Return the error for statements that have changed a module in this process only."""
-    lines = " and ".join(dict.fromkeys(f"`{change.line}`" for change in changes))
-    modules = list(dict.fromkeys(change.module for change in changes if change.module))
-    problem = f"{lines} would not reach the runs"
-    if modules:
-        problem += f", which import {listed(modules)} again"
-    advice = "If the model needs that, do it inside the model"
+    """Return the error for settings of libraries that a model file cannot repeat."""
+    advice = "Make that call again with literal values, at the top level of a cell"
     if is_script:
-        advice += ". Then remove it here, or move it after the experiment"
-    elif not modules:
-        advice = "Make that call again with literal values, at the top level of a cell"
-    else:
-        reloads = "".join(f"; importlib.reload({module})" for module in modules)
-        advice += (
-            f". In either case, undo it here with `import importlib, {', '.join(modules)}{reloads}`, "
-            "and run your imports again"
+        advice = (
+            "If the model needs that, do it inside the model. Then remove it here, or move it after "
+            "the experiment"
         )
-    return ConfigurationError(problem, subjects=tuple(modules), advice=advice)
+    return ConfigurationError(f"{_lines(statements)} would not reach the runs", advice=advice)
+
+
+def refusal_of_variables(keys: Sequence[str], reason: str = "") -> ConfigurationError:
+    """Return the error for variables of modules whose values cannot be given to the runs."""
+    names = [key.replace(":", ".") for key in keys]
+    problem = (
+        f"the runs import your modules again, and cannot get {listed(names)} as it is in memory"
+    )
+    return ConfigurationError(
+        f"{problem}: {reason}" if reason else problem,
+        subjects=tuple(names),
+        advice=AFTER_A_CHANGE,
+    )
+
+
+def _lines(statements: Sequence[ast.AST]) -> str:
+    lines = (shortened(ast.unparse(statement).partition("\n")[0]) for statement in statements)
+    return " and ".join(dict.fromkeys(f"`{line}`" for line in lines))

@@ -56,13 +56,14 @@ class Script:
 
     @cached_property
     def imported(self) -> list[ast.stmt]:
-        """The statements that an import would execute.
+        """The statements outside the guard that have been executed, and that an import would execute.
 
         The list is empty if an import would start the experiment again.
         """
         if not any(_contains(statement, self.calls[0]) for statement in self.guarded):
             return []
-        return [node for node in self.tree.body if not is_guard(node)]
+        above = (node for node in self.tree.body if node.lineno < self.calls[0][0])
+        return [node for node in above if not is_guard(node)]
 
     @cached_property
     def passed(self) -> list[ast.stmt]:

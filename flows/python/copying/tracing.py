@@ -24,6 +24,7 @@ from typing import Any, NamedTuple
 
 from quorumlab.flows.python.copying.cell_source import parsed, tree_of
 from quorumlab.flows.python.copying.cells import Cells, is_source_of
+from quorumlab.flows.python.copying.fingerprints import ATOMS
 from quorumlab.flows.python.copying.lookups import (
     UNKNOWN,
     attribute_of,
@@ -33,9 +34,7 @@ from quorumlab.flows.python.copying.lookups import (
     module_of,
     word_of,
 )
-from quorumlab.flows.python.copying.module_parts import ATOMS
-from quorumlab.flows.python.copying.outline import enclosed_by
-from quorumlab.flows.python.imported.bytecode import codes_in, functions_in
+from quorumlab.flows.python.imported.bytecode import codes_in, enclosed_by, functions_in
 from quorumlab.flows.python.imported.sources import DEFINITIONS, FUNCTIONS
 
 Slot = tuple[int, object]
@@ -113,8 +112,6 @@ class Tracer:
     """If a model is given, calls of the model are recorded instead of being traced."""
     is_model_called: bool = False
     changes: dict[Slot, Change] = field(default_factory=dict)
-    latest: dict[Slot, tuple[ast.AST, Change]] = field(default_factory=dict)
-    """The latest change of each slot, with the statement of `Cells.executed` that led to it."""
     reads: set[Slot] = field(default_factory=set)
     """The slots that were read before any reset."""
     resets: set[Slot] = field(default_factory=set)
@@ -124,11 +121,6 @@ class Tracer:
     """The attribute names that were read from unknown objects. They may be class attributes."""
     _of_instances: set[Slot] = field(default_factory=set)
     _followed: set[tuple[object, ...]] = field(default_factory=set)
-    _executed: set[ast.AST] = field(init=False)
-    _current: ast.AST = field(default_factory=ast.Pass)
-
-    def __post_init__(self) -> None:
-        self._executed = set(self.cells.executed)
 
     def block(self, statements: Iterable[ast.AST], scope: Scope) -> None:
         """Trace the statements, up to the line that is being executed."""
@@ -194,8 +186,6 @@ class Tracer:
         self.block([node.body] if isinstance(node, ast.Lambda) else node.body, inner)
 
     def _statement(self, node: ast.AST, scope: Scope) -> None:
-        if node in self._executed:
-            self._current = node
         match node:
             case ast.Assign(targets, value):
                 self._assign(targets, value, scope)
@@ -303,7 +293,6 @@ class Tracer:
 
     def _record(self, change: Change) -> None:
         self.changes.setdefault(change.way[-1], change)
-        self.latest[change.way[-1]] = self._current, change
 
     def _use(self, node: ast.AST, scope: Scope) -> Known | None:
         """Record a read of the whole value of an expression."""
@@ -462,15 +451,6 @@ class Tracer:
     def _is_user_code(self, value: object) -> bool:
         is_code = isinstance(value, type | FunctionType)
         return is_code and (self.cells.has_defined(value) or is_of_own_module(value))
-
-
-def is_changed_by(call: ast.Call, model: object, cells: Cells) -> bool:
-    """Return whether a call of a user's function modifies the model class that is passed to it."""
-    tracer = Tracer(cells, model)
-    tracer.block([call], Scope(cells.variables))
-    return any(
-        holder == id(model) for change in tracer.changes.values() for holder, _ in change.way
-    )
 
 
 def slot_of(holder: object, key: object) -> Slot:

@@ -90,6 +90,8 @@ class Values(ABC):
         reused."""
         self.copied: dict[int, object] = {}
         """The mutable objects whose current contents are written, by ID."""
+        self.changed: set[int] = set()
+        """The IDs of objects that must not be imported, because an import gives other contents."""
         self._seen: dict[int, object] = {}
         self._parts = parts
         self._inside: Place = ()
@@ -189,7 +191,7 @@ class Values(ABC):
             is_importable = sys.modules.get(value.__name__) is value
             is_other = vars(value) is not self.cells.variables
             return (value.__name__, "") if is_importable and is_other else None
-        if self.cells.has_defined(value):
+        if self.cells.has_defined(value) or id(value) in self.changed:
             return None
         builtin = self.cells.builtin_behind(value)
         if builtin:

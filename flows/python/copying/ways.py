@@ -1,14 +1,11 @@
-"""Choose how the runs get the object that is passed as `model`: by an import, or as a copy.
+"""Choose how the runs get the object that is passed as `model`: by an import, or through a model file.
 
-- If the caller imported the model, the runs import it too (`../imported/`).
-- The runs also import a model that is defined in a script, unless the code under the script's
-  guard, `if __name__ == "__main__":`, changes something that the model reads
-  (`imported_script.py`).
-- Any other model from a notebook or script is copied to a model file (`model_file.py`).
+Whatever can be imported is imported, and compared by value with what the caller has (`comparison.py`).
 
-The results never depend on the contents of the workspace. If several ways of getting the model give
-the same results, however, the stored experiments influence which way is chosen. This lets a
-stored experiment be continued (`earlier_runs.py`).
+- The runs import a module's model. If something differs, they import it through a model file that
+  first sets those values.
+- They import the top level of a script (`top_level.py`), if nothing differs.
+- Any other model from a script or notebook is copied to a model file (`model_file.py`).
 
 Objects among the parameter values, such as `[greedy, cautious]`, are always written to a file. The
 settings then store their labels, and the file has a *lookup* function that returns the object for a
@@ -18,20 +15,18 @@ label.
 from __future__ import annotations
 
 import ast
+import os
 import sys
-from collections.abc import Sequence
-from contextlib import ExitStack
-from dataclasses import dataclass, field
-from functools import cached_property
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from quorumlab.flows.config.parse.names import as_name
 from quorumlab.flows.python.copying.cells import Cells
-from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL, Form, Place
-from quorumlab.flows.python.copying.imported_script import ImportedScript
+from quorumlab.flows.python.copying.comparison import Comparison
 from quorumlab.flows.python.copying.left_state import History
-from quorumlab.flows.python.copying.lost_changes import LostChange, lost_changes
+from quorumlab.flows.python.copying.library_calls import LibraryCalls, settings_missed_by
 from quorumlab.flows.python.copying.model_file import (
     Choices,
     ModelFile,
@@ -39,20 +34,25 @@ from quorumlab.flows.python.copying.model_file import (
     model_file,
     path_of_file,
 )
+from quorumlab.flows.python.copying.new_import import IS_NEW_IMPORT, ImportFailed, NewImport
 from quorumlab.flows.python.copying.refusals import (
-    refusal_of_guarded_code,
-    refusal_of_left_state,
     refusal_of_library_settings,
-    refusal_of_lost_changes,
+    refusal_of_variables,
 )
-from quorumlab.flows.python.copying.set_up import settings_missed_by
-from quorumlab.flows.python.imported.model_objects import model_overrides
+from quorumlab.flows.python.copying.top_level import TopLevel
+from quorumlab.flows.python.imported.model_objects import check_not_edited, model_overrides
+from quorumlab.flows.python.imported.sources import is_own, sources_of
 from quorumlab.sim_core.errors import ConfigurationError, FileWriteError
+from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.text.messages import listed
 
 NEW_GENERATORS = (
     "The model reads a random generator that was made outside it: {}. Each run gets a new one, made from "
     "its own seed. To repeat a run by hand, make the generator inside the model from a parameter `seed`."
+)
+FROM_MEMORY = (
+    "The runs get {} from memory, because a new import gives other values. If you have edited a file, "
+    "reload its module."
 )
 
 
@@ -66,180 +66,114 @@ class Way:
     warnings: list[str] = field(default_factory=list)
 
 
-def way_to_the_runs(
-    model: Any, choices: Choices, passed: Sequence[object], place: Place, files: ExitStack
-) -> Way:
+def way_to_the_runs(model: Any, choices: Choices, workspace: Path, files: ExitStack) -> Way:
     """Make a model and the objects among its parameter values available to the runs.
 
     Args:
         model: The argument `model` of `run`.
         choices: For each parameter that takes objects, its values by label.
-        passed: All values that the caller passed as parameters.
-        place: The workspace and the name of the experiment.
+        workspace: The workspace of the experiment.
         files: Holds the lock on a generated file until the model's version has been stored.
 
     Raises:
         UserError: The runs would get a different model or different values than this process has.
     """
+    if IS_NEW_IMPORT in os.environ:
+        raise ConfigurationError("the import starts an experiment")
     cells = Cells.of(model)
-    is_named = callable(model) and hasattr(model, "__qualname__") and not hasattr(model, "__self__")
-    if not is_named or not (cells.has_defined(model) or cells.functions_in(model)):
-        return _import_model(model, choices, passed, files)
+    if not cells.is_home_of(model):
+        return _import_model(model, choices, workspace, files)
     # With objects among the parameters, a script is always copied. Stored run keys depend on that.
-    script = None if choices else ImportedScript.of(cells, model)
-    if script is not None:
-        return _ScriptWays(script, model, passed, place, files).chosen()
-    file = model_file(_title_of(model), model, choices, passed)
-    return _use_model_file(model, file, files)
+    top_level = None if choices else TopLevel.of(cells, model)
+    comparison = _comparison_if_equal(top_level, cells, model, workspace) if top_level else None
+    if top_level is None or comparison is None:
+        return _use_file(model, model_file(_title_of(model), model, choices, workspace), files)
+    # Each import would repeat the writing, and would give all runs the same random numbers.
+    report = comparison.report
+    of_script = {key: value for key, value in report.fingerprints.items() if key.startswith(":")}
+    if report.has_written or any(value.generators for value in of_script.values()):
+        with suppress(ConfigurationError, FileWriteError):  # the import needs no copy
+            return _use_file(model, model_file(_title_of(model), model, {}, workspace), files)
+    if not top_level.needs_own_name:
+        # The values may come from the date or a server. Other values must give other runs.
+        values = {key: value.contents for key, value in of_script.items() if not value.is_temporary}
+        text = f"{top_level.text}_HASH_OF_VALUES = {content_hash(values)!r}\n"
+        file = ModelFile(path_of_file(_title_of(model), cells, model), text, top_level.name)
+        with suppress(ConfigurationError, FileWriteError):  # importing the script needs no file
+            expect_no_secret(map(ast.unparse, top_level.statements))
+            return _use_file(model, file, files)
+    return Way(model_overrides(model, f"{top_level.script.path}:{top_level.name}"))
 
 
-def _import_model(model: Any, choices: Choices, passed: Sequence[object], files: ExitStack) -> Way:
-    way = Way(model_overrides(model))
+def check_same_values(function: Any, workspace: Path) -> None:
+    """Check that the module of an imported function, such as an intervention, equals a new import.
+
+    Raises:
+        ConfigurationError: A variable of the module differs.
+    """
+    if changed := model_file(_title_of(function), function, {}, workspace).changed:
+        raise refusal_of_variables(changed)
+
+
+def _import_model(model: Any, choices: Choices, workspace: Path, files: ExitStack) -> Way:
+    overrides = model_overrides(model)
+    if not callable(model) and not choices:
+        return Way(overrides)
     module = sys.modules.get(getattr(model, "__module__", ""))
-    lost = lost_changes(Cells.of(), [module] if module else [], [model, *passed])
-    _expect_no_lost_change(lost, model=None)
     if module and (settings := settings_missed_by(module, Cells.of())):
         raise refusal_of_library_settings(settings, model)
+    file = model_file(_title_of(model), model if callable(model) else None, choices, workspace)
+    if file.model:
+        return _use_file(model, file, files)
     if choices:
-        file = model_file(_title_of(model), None, choices, passed, module)
-        _expect_no_lost_change(file.lost, model=None)
         files.enter_context(file.in_place())
-        way.lookups = file.lookups
-        way.warnings = _warnings_of(file)
-    return way
+    return Way(overrides, file.lookups, _warnings_of(file))
 
 
-def _use_model_file(model: Any, file: ModelFile, files: ExitStack) -> Way:
-    if file.left_state:
-        raise refusal_of_left_state(file.left_state)
-    _expect_no_lost_change(file.lost, model)
+def _comparison_if_equal(
+    top_level: TopLevel, cells: Cells, model: object, workspace: Path
+) -> Comparison | None:
+    """Import a script's top level, and return None unless that gives the model that the caller has."""
+    script = top_level.script
+    nodes = [part for node in top_level.statements for part in ast.walk(node)]
+    imported = {name for node in nodes for name in cells.imported_by(node)}
+    modules = filter(is_own, (sys.modules[name] for name in sorted(imported)))
+    sources = list({s.path: s for module in modules for s in sources_of(module)}.values())
+    check_not_edited(sources, top_level.name, is_from_cells=True)
+    imported |= {name for source in sources for name in source.imports()}
+    if LibraryCalls(cells, imported).has_any_beside(nodes):
+        return None
+    if History(cells, model, [top_level.statements]).left_state:  # each import would call the model
+        return None
+    history = History(cells, model, [script.guarded])
+    new_import = NewImport(
+        workspace,
+        path_of_file(_title_of(model), cells, model),
+        top_level.text,
+        [source.module.__name__ for source in sources],
+        top_level.names,
+        script.path,
+    )
+    if top_level.needs_own_name:
+        new_import = replace(new_import, path=script.path, text=script.path.read_text("utf-8"))
+    try:
+        comparison = Comparison(history, new_import, script.guarded)
+    except ImportFailed:  # it may need a command line or a terminal, or change files elsewhere
+        return None
+    if comparison.report.has_drawn or comparison.missing or comparison.settings:
+        return None
+    return None if comparison.changed else comparison
+
+
+def _use_file(model: Any, file: ModelFile, files: ExitStack) -> Way:
     files.enter_context(file.in_place())
     overrides = model_overrides(model, f"{file.path}:{file.model}")
     return Way(overrides, file.lookups, _warnings_of(file))
 
 
-def _expect_no_lost_change(changes: Sequence[LostChange], model: Any) -> None:
-    if changes:
-        raise refusal_of_lost_changes(changes, is_script=Cells.of(model).script is not None)
-
-
-@dataclass
-class _ScriptWays:
-    """Chooses between importing and copying a model that is defined at a script's top level."""
-
-    script: ImportedScript
-    model: Any
-    passed: Sequence[object]
-    place: Place
-    files: ExitStack
-
-    def chosen(self) -> Way:
-        """Return the `Way` that gives the runs the same model and values as the script has.
-
-        Raises:
-            UserError: The code under the `__main__` guard changes something that the model reads,
-                and the model cannot be copied. Or see `refusals`.
-        """
-        script = self.script
-        if script.changes:
-            return self._copy_model(self._file)
-        if script.doubts or not script.is_repeatable:
-            if script.can_be_executed_again and not script.doubts and self._has_left_state():
-                return self._import_script() if script.needs_own_name else self._import_top_level()
-            return self._copy_if_complete() or self._import_script()
-        stored_form = self._stored.get(self.place.experiment)
-        # If earlier runs imported the script itself, they can be reused only if the new runs import
-        # it too.
-        is_continued = stored_form in (None, Form.SCRIPT) and Form.SCRIPT in self._stored.values()
-        if script.needs_own_name or (is_continued and script.ends_with_guard):
-            return self._import_script()
-        if (script.writes_files or stored_form is Form.COPIES) and self._is_copy_exact():
-            return self._copy_if_complete() or self._import_top_level()
-        return self._import_top_level()
-
-    def _copy_model(self, file: ModelFile) -> Way:
-        way = _use_model_file(self.model, file, self.files)
-        return self._making_way(way, Form.of(file.text))
-
-    def _making_way(self, way: Way, form: Form) -> Way:
-        """Rename the stored experiment if it has another form. Its name would be rejected as taken."""
-        if self._stored.get(self.place.experiment, form) is not form:
-            way.overrides.append("experiment.keep_old=true")
-        return way
-
-    def _copy_if_complete(self) -> Way | None:
-        """Copy the model, or return None if that fails or would lose a top-level side effect."""
-        try:
-            file = self._file
-        except ConfigurationError:  # an import needs no copy
-            return None
-        if any(change.statement in self.script.executed_by_import for change in file.lost):
-            return None
-        try:
-            return self._copy_model(file)
-        except ConfigurationError, FileWriteError:  # an import needs no file
-            if file.left_state or file.lost:  # an import may not give the script's values either
-                raise
-            return None
-
-    def _has_left_state(self) -> bool:
-        """Return whether a copy would include state from an earlier call of the model."""
-        try:
-            return bool(self._file.left_state)
-        except ConfigurationError:
-            return False
-
-    def _is_copy_exact(self) -> bool:
-        """Return whether plain copies of the current values are equivalent to an import."""
-        try:
-            file = self._file
-        except ConfigurationError:
-            return False
-        is_equivalent = not file.left_state and not self.script.needs_import
-        return is_equivalent and Form.of(file.text) is Form.COPIES
-
-    def _import_top_level(self) -> Way:
-        statements = [ast.unparse(node) for node in self.script.top_level]
-        text = "\n".join([ABOUT_TOP_LEVEL, *statements, ""])
-        try:
-            expect_no_secret(statements)
-            way = _use_model_file(
-                self.model, ModelFile(self._path, text, self.script.name), self.files
-            )
-        except ConfigurationError, FileWriteError:  # importing the script needs no file
-            return self._import_script()
-        return self._checked_import(way, Form.TOP_LEVEL)
-
-    def _import_script(self) -> Way:
-        return self._checked_import(
-            Way(model_overrides(self.model, self.script.program)), Form.SCRIPT
-        )
-
-    def _checked_import(self, way: Way, form: Form) -> Way:
-        script = self.script
-        if script.doubts:
-            file = script.script.path.name
-            raise refusal_of_guarded_code(script.program, file, script.doubts)
-        # A call of the model above the guard is repeated by each import.
-        if state := History(script.cells, self.model, [script.top_level]).left_state:
-            raise refusal_of_left_state(sorted({change.label for change in state}))
-        return self._making_way(way, form)
-
-    @cached_property
-    def _file(self) -> ModelFile:
-        return model_file(_title_of(self.model), self.model, {}, self.passed)
-
-    @property
-    def _path(self) -> Path:
-        return path_of_file(_title_of(self.model), self.script.cells, self.model)
-
-    @cached_property
-    def _stored(self) -> dict[str, Form]:
-        return self.place.stored_forms(self._path, self.script.program)
-
-
 def _warnings_of(file: ModelFile) -> list[str]:
-    return [NEW_GENERATORS.format(listed(file.generators))] if file.generators else []
+    notices = (NEW_GENERATORS, file.generators), (FROM_MEMORY, file.unexplained)
+    return [text.format(listed(names)) for text, names in notices if names]
 
 
 def _title_of(model: Any) -> str:

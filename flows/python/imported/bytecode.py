@@ -13,6 +13,7 @@ import inspect
 import re
 from bisect import bisect_left
 from collections.abc import Iterator
+from enum import EnumType
 from types import CellType, CodeType, FunctionType, MethodType
 from typing import Any
 
@@ -22,6 +23,7 @@ SYNONYMS = {"LOAD_METHOD": "LOAD_ATTR"}
 statements of its module. Python then uses a different operation for a call such as
 `math.sqrt(x)`."""
 WRAPPED = ("__wrapped__", "py_func", "pyfunc", "func")
+ANNOTATE = "__annotate_func__"
 
 
 def instructions(code: CodeType) -> list[object]:
@@ -95,3 +97,21 @@ def functions_in(value: object) -> list[FunctionType]:
             if not isinstance(wrapped, type) and not any(wrapped is seen for seen in layers):
                 layers.append(wrapped)  # the outer loop visits it later
     return [layer for layer in layers if isinstance(layer, FunctionType)]
+
+
+def members_of(owner: Any) -> dict[str, Any]:
+    """Return the attributes of a class or function, except Python's and libraries' internals."""
+    is_enum = isinstance(owner, EnumType)
+    private = "_" if is_enum else ("__", "_abc_")
+    members = {
+        name: member
+        for name, member in vars(owner).items()
+        if not name.startswith(private) or (isinstance(member, FunctionType) and name != ANNOTATE)
+    }
+    return members | dict(owner.__members__) if is_enum else members
+
+
+def enclosed_by(function: FunctionType) -> dict[str, Any]:
+    """Return the closure variables of a function, by name."""
+    pairs = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+    return {name: cell.cell_contents for name, cell in pairs if cell != CellType()}

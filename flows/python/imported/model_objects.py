@@ -7,12 +7,12 @@ rejects:
 1. An object that cannot be imported: a lambda, a partial, a bound method or an instance.
 2. A module whose import would start the experiment again, because the call is not under
    `if __name__ == "__main__":`.
-3. A module that differs from its file, for example after an edit without a reload, or after
-   `shop.RATE = 2`. `differences.py` finds these.
+3. A module whose file has been edited since its import.
 4. A module that imports another of the user's modules, if the runs would resolve that import to a
    different file.
 
-A model that is defined in `__main__` cannot be imported at all. `../copying/` writes it to a file.
+`../copying/` compares the module's variables with a new import, and writes a model from `__main__` to a
+file.
 
 The object itself is not sent to the workers, because a run can only be resumed, verified or
 archived if it can be repeated from files.
@@ -26,7 +26,6 @@ import os
 import sys
 import threading
 import traceback
-from collections.abc import Collection
 from functools import partial
 from importlib.machinery import PathFinder
 from pathlib import Path
@@ -35,7 +34,6 @@ from typing import Any
 
 from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.flows.python.imported.bytecode import functions_in, instructions
-from quorumlab.flows.python.imported.differences import difference, has_other_cache, variables_of
 from quorumlab.flows.python.imported.sources import (
     Source,
     file_of,
@@ -84,12 +82,12 @@ def model_text(model: object) -> str | None:
     if isinstance(model, os.PathLike):
         return with_slashes(os.fsdecode(model))
     _expect_function_or_class(model)
-    module, name = _module_and_name_of(model)
+    module, name = module_and_name_of(model)
     if not file_of(module).endswith(".py"):  # compiled, so there is no source to compare
         return f"{module.__name__}:{name}"
     sources = sources_of(module)
     _expect_guarded_call(sources, name)
-    expect_unchanged(sources, name)
+    check_not_edited(sources, name)
     if not is_own(module):
         return f"{module.__name__}:{name}"
     _expect_same_imports(sources, name)
@@ -117,7 +115,7 @@ def _expect_function_or_class(model: object) -> None:
     )
 
 
-def _module_and_name_of(model: Any) -> tuple[ModuleType, str]:
+def module_and_name_of(model: Any) -> tuple[ModuleType, str]:
     """Return the module from which an object can be imported, and its name in that module."""
     for layer in (model, *functions_in(model)):  # a decorator may not have copied the name
         module = sys.modules.get(getattr(layer, "__module__", ""))
@@ -194,42 +192,30 @@ def _expect_guarded_call(sources: list[Source], name: str) -> None:
             )
 
 
-def expect_unchanged(
-    sources: list[Source], name: str, *, is_from_cells: bool = False, carried: Collection[str] = ()
-) -> None:
-    """Check that importing a model's modules would reproduce the modules in this process.
+def check_not_edited(sources: list[Source], name: str, *, is_from_cells: bool = False) -> None:
+    """Check that the files of a model's modules have the code that this process has imported.
 
     Args:
         sources: The files of the modules, in the order of `sources_of`.
         name: The name of the model, for the error message.
         is_from_cells: Whether the model is defined in a notebook or script, which changes the
             advice in the error message.
-        carried: The names of variables that are allowed to differ from the files.
 
     Raises:
-        ConfigurationError: A module differs from its file.
+        ConfigurationError: A file has been edited.
     """
-    variables = variables_of(sources) | set(carried)
     for position, source in enumerate(sources):
-        mismatch = difference(source, variables)
-        if mismatch is not None:
-            if is_from_cells:
-                raise ConfigurationError(
-                    f"model={name}: runs import {source.path}, and would not get what you have: {mismatch}. "
-                    "If you have edited the file, restart Python or the kernel. If you have changed it in memory, "
-                    "write that change into the file or make it a parameter"
-                )
+        if source.is_edited():
+            advice = f"To run the file as it is, {_how_to_reload(sources[position:], name)}"
             raise ConfigurationError(
-                f"model={name}: runs import {source.path}, and would not get what you have: {mismatch}. "
-                f"To run the file as it is, {_how_to_reload(sources[position:], name)}. "
-                "To keep a change that you made in memory, write it into the file or make it a parameter. "
-                f'To skip this check, pass model="{sources[-1].path}:{name}"'
+                f"model={name}: runs import {source.path}, which has changed since you imported it",
+                advice="Restart Python or the kernel" if is_from_cells else advice,
             )
 
 
 def _how_to_reload(sources: list[Source], name: str) -> str:
     modules = [source.module.__name__ for source in sources]
-    stale_caches = [str(s.cache()) for s in sources if s.is_cache_trusted() and has_other_cache(s)]
+    stale_caches = [str(s.cache()) for s in sources if s.is_cache_trusted() and s.has_other_cache()]
     statements = [
         "import importlib, os" if stale_caches else "import importlib",
         *(f"os.remove({file!r})" for file in stale_caches),

@@ -7,12 +7,14 @@ import marshal
 import os
 import sys
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from importlib.machinery import SourceFileLoader
 from importlib.util import MAGIC_NUMBER, resolve_name
 from pathlib import Path
 from types import CodeType, ModuleType
 from typing import TypeGuard
 
+from quorumlab.flows.python.imported.bytecode import codes_in, functions_in, instructions
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.protocol import is_own_file
 
@@ -78,6 +80,39 @@ class Source:
         # Loading is safe, because the import has already executed this file.
         code: CodeType = marshal.loads(content[PYC_HEADER_BYTES:])  # noqa: S302
         return code
+
+    def has_other_cache(self) -> bool:
+        """Return whether the code in the .pyc file differs from the source."""
+        cached = self.cached_code()
+        if cached is None or cached == self.code:
+            return False
+        return instructions(cached) != instructions(self.code)
+
+    def is_edited(self) -> bool:
+        """Return whether the file has other code than the module was imported from.
+
+        Python keeps no copy of an imported source. The evidence is the module's functions, and the
+        .pyc file that its import has written.
+        """
+        loader = vars(self.module).get("__loader__")
+        if loader is not None and type(loader) is not SourceFileLoader:
+            return False  # an import hook may have rewritten the code, as pytest does in tests
+        written: dict[str, list[object]] = {}
+        for code in codes_in(self.code):
+            written.setdefault(code.co_qualname, []).append(instructions(code))
+        for name, versions in written.items():
+            value: object = self.module
+            for part in name.split("."):
+                value = getattr(value, "__dict__", {}).get(part)
+            for function in functions_in(value):
+                code = function.__code__
+                is_of_file = function.__globals__ is vars(self.module) and code.co_qualname == name
+                if is_of_file and instructions(code) not in versions:
+                    return True
+        cache = self.cache()
+        is_written = not sys.dont_write_bytecode and not has_autoreload()
+        is_current = is_written and cache is not None and os.access(cache.parent, os.W_OK)
+        return is_current and self.has_other_cache()
 
     def is_cache_trusted(self) -> bool:
         """Return whether Python would import the .pyc file instead of the source.
@@ -161,6 +196,14 @@ def names_bound_by(node: ast.AST) -> Iterator[str]:
     elif not isinstance(node, ast.comprehension):
         for child in ast.iter_child_nodes(node):
             yield from names_bound_by(child)
+
+
+def variables_of(trees: Iterable[ast.AST]) -> set[str]:
+    """Return the attribute names that some code assigns, and the names that it declares `global`."""
+    nodes = [node for tree in trees for node in ast.walk(tree)]
+    stored = (n for n in nodes if isinstance(n, ast.Attribute) and isinstance(n.ctx, ast.Store))
+    shared = (name for node in nodes if isinstance(node, ast.Global) for name in node.names)
+    return {*shared, *(node.attr for node in stored)}
 
 
 def has_autoreload() -> bool:

@@ -15,8 +15,8 @@ import pytest
 
 import quorumlab
 from quorumlab import UserError
-from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL
 from quorumlab.flows.python.copying.model_file import model_file
+from quorumlab.flows.python.copying.top_level import ABOUT_TOP_LEVEL
 from tests.support.commands.projects import write
 
 QUICK = (
@@ -112,8 +112,6 @@ IMPORTED = {
     "globals()": "N = 3\ndef f(): return globals()['N']",
     "a decorator that registers": "import rates\n@rates.rule\ndef g(): return 8\ndef f(): return rates.RULES[0]()",
 }
-COPIED = "import sys; sys.modules"
-"""A line under the guard after which the runs get a copy."""
 LOCKED = (
     "import threading\nLOCK, N, L = threading.Lock(), 1, [1]\ndef f():\n with LOCK: return N * L[0]"
 )
@@ -128,8 +126,8 @@ def script(tmp_path, monkeypatch):
         experiments.append(done)
         assert {*done.runs["result"]} == {expected or model()}
 
-    def execute(top, guarded, file="study.py"):
-        text = f"{top}\n{GUARD}\n{indent(guarded, '    ')}\n"
+    def execute(top, guarded, file="study.py", guard=GUARD):
+        text = f"{top}\n{guard}\n{indent(guarded, '    ')}\n"
         Path(file).write_text(text)
         os.utime(file, (1e9, 1e9))  # before this process began
         linecache.checkcache()
@@ -187,7 +185,6 @@ def test_script_whose_guard_changes_nothing_is_imported(script, name, capsys):
     [
         "N = 2",
         "globals().update(N=2)",
-        "from rates import *",
         "L[0] = 2",
         "def g():\n global N\n N = 2\ng()",
     ],
@@ -197,23 +194,34 @@ def test_script_that_changes_a_value_is_never_imported(script, change):
         script(LOCKED, f"{change}\nsweep(f)")
 
 
-def test_import_that_may_miss_a_change_is_refused(script):
-    with pytest.raises(UserError, match=r'what is done to L under.*pass model=".*study.py:f"'):
-        script(LOCKED, "print(N, len(L)); L.sort(); sweep(f)")
+def test_script_is_imported_if_its_guard_leaves_the_values_as_they_were(script):
+    assert is_imported(script(LOCKED, "print(N, len(L)); L.sort(); sweep(f)"))
 
 
 @pytest.mark.parametrize(
     ("top", "line"),
     [
-        ("import rates\ndef f(): return rates.RATE", "rates.set_rate(1)"),
-        ("from rates import config\ndef f(): return config.n", "config.load(n=1)"),
-        ("import numpy as np\ndef f(): return 1", "if f(): np.seterr(all='raise')"),
+        ("import rates\ndef f(): return rates.RATE", "rates.set_rate(2)"),
+        ("from rates import config\ndef f(): return config.n", "config.load(n=2)"),
+        (
+            "import numpy as np\ndef f(): return len(np.geterr()['over'])",
+            "if f(): np.seterr(all='raise')",
+        ),
     ],
 )
-def test_change_that_is_not_carried_is_refused(script, top, line):
-    with pytest.raises(UserError) as refusal:
-        script(f"{top}\ndef main():\n {line}\n sweep(f)", "main()")
-    assert f"`{line.removeprefix('if f(): ')}` would not reach the runs" in str(refusal.value)
+def test_change_that_a_function_makes_reaches_the_runs(script, top, line):
+    script(f"{top}\ndef main():\n {line}\n sweep(f)", "main()")
+
+
+def test_settings_that_a_helper_has_changed_reach_an_imported_model(script):
+    town = """
+        import json, pathlib
+        SETTINGS = json.loads(pathlib.Path("settings.json").read_text())
+        def simulate(size=1000): return size * SETTINGS["tax"]
+    """
+    write({"town.py": town, "settings.json": '{"tax": 0.1}'})
+    top = "import town\ndef configure(settings, **values): settings.update(values)"
+    script(top, "configure(town.SETTINGS, tax=0.3); sweep(town.simulate, expected=300)")
 
 
 def test_other_lines_are_not_repeated_and_do_not_count(script, capsys):
@@ -246,34 +254,6 @@ def test_paths_from_the_script_lead_into_each_run_s_copy(script, start, tmp_path
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize(
-    ("top", "guarded", "is_reused"),
-    [
-        ("N = 1 / 4\ndef f(): return N", "print(N)", True),
-        ("import numpy as np\nA = np.array([1, 2])\ndef f(): return A.sum()", "print(A)", True),
-        ("A = [1]\ndef f(): return A[0]", "A.insert(0, 2)", False),
-        ("A = [1]; B = A\ndef f(): return A[0]", "B.insert(0, 2)", False),
-        ("class g: n = 1\ndef f(): return g.n", "setattr(g, 'n', 2)", False),
-        ("import sys\nN = len(sys.argv)\ndef f(): return N", "pass", False),
-        (
-            "from random import gauss\ndef h(): return gauss()\nN = h()\ndef f(): return N",
-            "pass",
-            False,
-        ),
-    ],
-)
-def test_runs_of_the_imported_script_are_reused_only_if_they_were_right(
-    script, top, guarded, is_reused, capsys
-):
-    """The first call names the script's own file as the model."""
-    old = f"import quorumlab; old = quorumlab.run(*{QUICK}, model='study.py:f', replicates=1, name='e')"
-    done = script(top, f"{guarded}\n{old}\nprint('second call')\nsweep(f, name='e')")
-    assert file_of(done) == ("study.py" if is_reused else "f_from_cells.py")
-    assert ("(1 reused)" in capsys.readouterr().out.partition("second call")[2]) == is_reused
-    assert len(quorumlab.experiments()) == (1 if is_reused else 2)
-
-
-@pytest.mark.nightly
 def test_edit_under_the_guard_extends_the_experiment(script, capsys):
     top = (
         "RUNS = %d\nA = [1]\ndef f(): return A[0]\ndef main(): sweep(f, name='e', replicates=RUNS)"
@@ -289,13 +269,17 @@ def test_no_run_finishes_from_what_a_pilot_call_has_left_unseen(script, capsys):
     failing = f"import quorumlab; failed = quorumlab.run(*{QUICK}, model=f, replicates=2, name='e')"
     check = "assert failed.state == 'failed' and {*failed.runs['state']} == {'failed'}"
     again = "TOWN[0].n = 0\nsweep(f, name='e', replicates=2, expected=1)"
-    script(top, f"{COPIED}\nf(0)\n{failing}\n{check}\n{again}")
+    script(top, f"f(0)\n{failing}\n{check}\n{again}", guard="if True:")
     assert "called before this experiment, and changes TOWN. Every" in said(capsys)
 
 
 def test_pilot_call_keeps_the_runs_of_a_model_that_only_reads(script, capsys):
     top = "import numpy as np\nA = np.ones(3)\ndef f(): return A.sum()"
-    script(top, f"{COPIED}; sweep(f, name='e', expected=3); f(); sweep(f, name='e', replicates=2)")
+    script(
+        top,
+        "sweep(f, name='e', expected=3); f(); sweep(f, name='e', replicates=2)",
+        guard="if True:",
+    )
     assert "2 of 2 runs finished (1 reused)" in said(capsys)
 
 
@@ -308,8 +292,8 @@ def test_run_that_resumes_from_a_warm_up_has_changed_nothing(script):
             def step(self): self.result += int(T.a.sum()) + self.tax
     """
     call = f"quorumlab.run(*{QUICK}, 'checkpoint.every=2', model=f, replicates=1, steps=5, intervention=change)"
-    guarded = f"{COPIED}; import quorumlab; f().step(); change = dict(step=4, tax=[1, 2, 3])\nexperiments.append({call})"
-    assert list(script(dedent(top), guarded).runs["result"]) == [16, 17, 18]
+    guarded = f"import quorumlab; f().step(); change = dict(step=4, tax=[1, 2, 3])\nexperiments.append({call})"
+    assert list(script(dedent(top), guarded, guard="if True:").runs["result"]) == [16, 17, 18]
 
 
 def test_two_programs_take_turns_at_one_file(tmp_path, monkeypatch):
@@ -318,7 +302,10 @@ def test_two_programs_take_turns_at_one_file(tmp_path, monkeypatch):
             seen.append(files[1].path.read_text())
 
     monkeypatch.chdir(tmp_path)
-    files, seen = [model_file("f", None, {"p": {"a": n}}) for n in (111, 222)], []
+    files, seen = (
+        [model_file("f", None, {"p": {"a": n}}, tmp_path / "workspace") for n in (111, 222)],
+        [],
+    )
     with files[0].in_place():
         (other := threading.Thread(target=second)).start()
         other.join(0.2)

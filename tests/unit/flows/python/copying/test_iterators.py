@@ -11,8 +11,7 @@ import pytest
 from quorumlab import UserError
 from quorumlab.flows.python.copying.model_file import model_file
 from tests.support.own_models.pickles import dumps, loads
-from tests.unit.flows.python.copying.test_model_file import notebook  # noqa: F401
-from tests.unit.flows.python.copying.test_ways import project, script  # noqa: F401
+from tests.unit.flows.python.copying.test_model_file import WORKSPACE, notebook  # noqa: F401
 
 IMPORTS = "from itertools import *; from decimal import Decimal; from fractions import Fraction"
 NAMES = vars(itertools) | {"Decimal": Decimal, "Fraction": Fraction, "np": np}
@@ -54,7 +53,7 @@ HOLDERS = {
 
 
 def result_of_file(model):
-    (file := model_file("f", model, {})).write()
+    (file := model_file("f", model, {}, WORKSPACE)).write()
     return runpy.run_path(str(file.path))["f"]()
 
 
@@ -85,12 +84,6 @@ def test_counter_inside_another_value_stays_one_counter(notebook, name):  # noqa
     assert result_of_file(model) == model()
 
 
-def test_counter_that_a_script_puts_into_a_module_reaches_the_runs():
-    top = "import config, itertools\ndef f(): return next(config.IDS)"
-    swept, by_hand = script(top, "config.IDS = itertools.count(5, 2)")
-    assert (swept.result, by_hand) == (5, 5)
-
-
 @pytest.mark.parametrize(
     ("source", "written"),
     [
@@ -104,7 +97,7 @@ def test_counter_that_a_script_puts_into_a_module_reaches_the_runs():
 def test_iterator_is_written_as_in_earlier_releases(notebook, source, written):  # noqa: F811
     """Another spelling would change the keys of stored runs."""
     model = notebook(IMPORTS, f"c = {source}; next(c)", "def f(): return next(c)")
-    assert f"\nc = _{written}\n" in model_file("f", model, {}).text
+    assert f"\nc = _{written}\n" in model_file("f", model, {}, WORKSPACE).text
 
 
 # The file restores a position with `__setstate__`, which Python 3.12 deprecates. Only the tests turn
@@ -118,10 +111,4 @@ def test_other_iterator_goes_on_or_is_refused_by_name(notebook, source):  # noqa
         IMPORTS, f"c = [{source}]; next(c[0]), next(c[0])", "def f(): return list(islice(c[0], 4))"
     )
     with pytest.raises(UserError, match=r"c, which f reads.* an itertools\..*inside the model"):
-        model_file("f", model, {})
-
-
-def test_value_of_a_module_that_cannot_be_copied_is_refused_by_name():
-    top = "import config\ndef f(): return next(config.IDS)"
-    with pytest.raises(UserError, match=r"config\.IDS = .*cannot be stored"):
-        script(top, "config.IDS = config.MORE = (n for n in [1])")
+        model_file("f", model, {}, WORKSPACE)

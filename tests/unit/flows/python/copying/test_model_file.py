@@ -11,10 +11,10 @@ from IPython.core.interactiveshell import InteractiveShell
 from traitlets.config import Config
 
 from quorumlab import UserError
-from quorumlab.flows.python.arguments.overrides import Arguments
 from quorumlab.flows.python.copying.model_file import model_file
 from quorumlab.sim_core.versions.fingerprints import meaning_of
 
+WORKSPACE = Path("workspace")
 NOTEBOOKS = {
     "annotations that are never evaluated": [
         "from dataclasses import dataclass\nfrom typing import TYPE_CHECKING, NamedTuple\nif TYPE_CHECKING:\n from decimal import Decimal",
@@ -177,76 +177,37 @@ def notebook(tmp_path, monkeypatch):
 @pytest.mark.parametrize("name", NOTEBOOKS)
 def test_file_gives_what_the_cells_give(notebook, name):
     model = notebook(*NOTEBOOKS[name])
-    (file := model_file("f", model, {})).write()
+    (file := model_file("f", model, {}, WORKSPACE)).write()
     assert runpy.run_path(str(file.path))["f"]() == model()
 
 
 @pytest.mark.parametrize("name", ["data", "query", "mesa", "global generators", "decorators"])
 def test_other_cells_do_not_change_the_file(notebook, name):
-    before = model_file("f", notebook(*NOTEBOOKS[name]), {}).text
-    assert model_file("f", notebook("import json; unread = 1"), {}).text == before
-    after_a_call = model_file("f", notebook("f()"), {}).text
+    before = model_file("f", notebook(*NOTEBOOKS[name]), {}, WORKSPACE).text
+    assert model_file("f", notebook("import json; unread = 1"), {}, WORKSPACE).text == before
+    after_a_call = model_file("f", notebook("f()"), {}, WORKSPACE).text
     assert meaning_of("f.py", after_a_call.encode()) == meaning_of("f.py", before.encode())
 
 
 @pytest.mark.parametrize("words", REFUSED)
 def test_what_cannot_be_carried_is_refused_by_name(notebook, words):
     with pytest.raises(UserError, match=words):
-        model_file("f", notebook(*REFUSED[words]), {})
+        model_file("f", notebook(*REFUSED[words]), {}, WORKSPACE)
 
 
 def test_advice_to_create_a_variable_in_the_model(notebook):
     model = notebook("def f():\n global ids\n ids = (n for n in [4])\n return next(ids)", "f()")
     with pytest.raises(UserError, match="with `del`"):
-        model_file("f", model, {})
-    model_file("f", notebook("del ids"), {}).write()
+        model_file("f", model, {}, WORKSPACE)
+    model_file("f", notebook("del ids"), {}, WORKSPACE).write()
     assert runpy.run_path("f_from_cells.py")["f"]() == 4
 
 
 def test_an_edited_file_is_not_overwritten(notebook):
-    (file := model_file("f", notebook("def f(): return 1"), {})).write()
+    (file := model_file("f", notebook("def f(): return 1"), {}, WORKSPACE)).write()
     file.path.write_text(edited := file.path.read_text() + "# mine\n")
     with pytest.raises(UserError, match="Rename or delete"):
         file.write()
     file.path.rename("mine.py")
     file.write()
     assert Path("mine.py").read_text() == edited
-
-
-@pytest.mark.parametrize(
-    ("line", "is_lost"),
-    [
-        ("rates.TABLE['a'] = 2", True),
-        ("rates.TABLE.update(a=2)", True),
-        ("rates.usual.a += 1", True),
-        ("rates.put(2)", True),
-        ("rates.get()", False),
-        ("own = dict(rates.TABLE); own['a'] = 2", False),
-        ("rates.usual.a = 2; import importlib; importlib.reload(rates)", False),
-        ("def g(): rates.usual.a = 2", False),
-        ("rates.passed['a'] = 2", False),
-    ],
-)
-def test_a_change_that_runs_do_not_get_is_refused_until_it_is_undone(
-    notebook, monkeypatch, request, line, is_lost
-):
-    code = "import types\nTABLE, passed = dict(a=1), {}\nusual = types.SimpleNamespace(a=1)"
-    code += "\ndef put(a): TABLE['a'] = a\ndef get(): own = {}; own['a'] = TABLE['a']"
-    Path("rates.py").write_text(code)
-    monkeypatch.syspath_prepend(Path.cwd())
-    request.addfinalizer(lambda: sys.modules.pop("rates"))
-    model = notebook("import rates", "def f(p): return rates.TABLE['a'] * rates.usual.a", line)
-
-    def warnings():
-        passed = {"p": sys.modules["rates"].passed}
-        with Arguments([], model, passed, {"name": None}, None, None) as given:
-            given.resolved()
-        return given.warnings
-
-    if is_lost:
-        with pytest.raises(UserError, match="would not reach the runs") as refusal:
-            warnings()
-        _, named, _, undoing, _ = str(refusal.value).split("`")
-        assert named == line
-        notebook(undoing)
-    assert warnings() == []

@@ -4,7 +4,7 @@ import pytest
 
 from quorumlab import UserError
 from quorumlab.flows.python.copying.model_file import model_file
-from tests.unit.flows.python.copying.test_model_file import notebook  # noqa: F401 - a fixture
+from tests.unit.flows.python.copying.test_model_file import WORKSPACE, notebook  # noqa: F401 - a fixture
 
 REFUSED = {
     "count changes a nonlocal variable": [
@@ -33,4 +33,4 @@ REFUSED = {
 @pytest.mark.parametrize("words", REFUSED)
 def test_cells_are_refused(notebook, words):  # noqa: F811
     with pytest.raises(UserError, match=words):
-        model_file("f", notebook(*REFUSED[words]), {})
+        model_file("f", notebook(*REFUSED[words]), {}, WORKSPACE)

@@ -73,11 +73,12 @@ def unnamed(): return 1
 
 fast = functools.cache(f)
 """
-EDITS = [
-    *("prod([1", "a=1", "b=1", "RATE = 1", '"k": [1', "speed = 1", "(self): return 1"),
-    *("near(): return 1", "far(): return 1", "GAIN = 1", "SHIFT = 1"),
+EDITS = ["prod([1", "(self): return 1", "near(): return 1", "far(): return 1"]
+"""Edits that the functions in memory show. The others need the .pyc file."""
+OF_VALUES = [
+    *("a=1", "b=1", "RATE = 1", '"k": [1', "speed = 1", "GAIN = 1", "SHIFT = 1"),
+    *(") * 1", "array([1", "size=1", "ONE = 1", "times(1"),
 ]
-COMPUTED = [") * 1", "array([1", "size=1", "ONE = 1", "times(1"]
 
 
 @pytest.fixture(autouse=True)
@@ -134,13 +135,10 @@ def test_package_is_named_by_its_file_and_a_library_by_its_module(tmp_path):
     herd = importlib.import_module("farm.herd")
     assert model_text(herd.f) == str(tmp_path / "farm/herd.py:f")
     assert model_text(importlib.import_module("textwrap").fill) == "textwrap:fill"
-    herd.aid.GAIN = 2
-    with pytest.raises(ConfigurationError, match="GAIN is 2 in memory, but 1 in the file"):
-        model_text(herd.f)
 
 
 @pytest.mark.parametrize(
-    ("old", "has_pyc"), [*((old, False) for old in EDITS), *((old, True) for old in COMPUTED)]
+    ("old", "has_pyc"), [*((old, False) for old in EDITS), *((old, True) for old in OF_VALUES)]
 )
 def test_edit_is_refused_until_the_model_is_reloaded(old, has_pyc):
     sys.dont_write_bytecode = not has_pyc
@@ -154,31 +152,6 @@ def test_removed_method_is_noticed():
     herd = imported()
     write("herd.py", MODEL.replace("def factor(self): return 1", ""))
     assert after_advice(herd.f, "has changed since")() == 2
-
-
-def test_earlier_call_shows_an_edit_of_a_computed_constant():
-    sys.dont_write_bytecode = True
-    text = "def twice(n): return 2 * n\nRATE = twice({})\ndef f(): return RATE"
-    herd = imported(text.format(1))
-    model_text(herd.f)
-    write("herd.py", text.format(10))
-    assert after_advice(herd.f, "has changed since")() == 20
-
-
-@pytest.mark.parametrize(
-    "change",
-    [
-        "RATE = 2",
-        "TABLE['k'][0] = 2",
-        "Agent.speed = 2",
-        "aid.far = herd.far = lambda: 2",
-    ],
-)
-def test_change_in_memory_is_refused(change):
-    herd = imported()
-    exec(f"herd.{change}", {"herd": herd, "__name__": "__main__"})
-    assert herd.f() == 2
-    assert after_advice(herd.f, "in memory")() == 1
 
 
 def test_object_from_before_a_reload_is_refused():

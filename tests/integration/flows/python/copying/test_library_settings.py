@@ -8,9 +8,9 @@ import pytest
 
 from quorumlab import UserError
 from quorumlab.flows.python.copying.model_file import model_file
+from tests.integration.flows.python.copying.test_ways import sweep
 from tests.support.commands.projects import write
-from tests.unit.flows.python.copying.test_model_file import notebook  # noqa: F401 - a fixture
-from tests.unit.flows.python.copying.test_ways import sweep
+from tests.unit.flows.python.copying.test_model_file import WORKSPACE, notebook  # noqa: F401 - a fixture
 
 LIBRARY = """
     class Config:
@@ -58,28 +58,28 @@ def with_new_libraries(file):
 @pytest.mark.parametrize("name", CELLS)
 def test_run_has_the_settings_of_the_cells(notebook, name):  # noqa: F811
     cells, expected = CELLS[name]
-    file = model_file("f", notebook(MODEL, *cells), {})
-    assert (with_new_libraries(file), file.lost) == (str(expected), [])
+    file = model_file("f", notebook(MODEL, *cells), {}, WORKSPACE)
+    assert with_new_libraries(file) == str(expected)
 
 
 def test_precision_of_decimals_reaches_the_run(notebook):  # noqa: F811
     model = notebook(
         "from decimal import *\ngetcontext().prec = 3", "def f(): return 1 / Decimal(3)"
     )
-    assert with_new_libraries(model_file("f", model, {})) == "0.333"
+    assert with_new_libraries(model_file("f", model, {}, WORKSPACE)) == "0.333"
 
 
 def test_repeated_cells_and_settings_for_display_do_not_change_the_file(notebook):  # noqa: F811
     cells = "import numpy as np, warnings, os", "numerics.set_scale(2)"
-    before = model_file("f", notebook(MODEL, *cells), {}).text
+    before = model_file("f", notebook(MODEL, *cells), {}, WORKSPACE).text
     others = "np.set_printoptions(precision=8)", "data = [1]", "np.setdiff1d(data[:], [2])"
-    assert model_file("f", notebook(*cells, *others), {}).text == before
+    assert model_file("f", notebook(*cells, *others), {}, WORKSPACE).text == before
 
 
 def test_setting_below_the_running_line_is_left_out(notebook):  # noqa: F811
     model = notebook(
         f"{MODEL}\nfrom {model_file.__module__} import model_file",
-        "f.file = model_file('f', (lambda: numerics.state()), {})\nnumerics.set_scale(2)",
+        "f.file = model_file('f', (lambda: numerics.state()), {}, None)\nnumerics.set_scale(2)",
     )
     assert "set_scale" not in model.file.text
 
@@ -91,8 +91,8 @@ def test_setting_below_the_running_line_is_left_out(notebook):  # noqa: F811
 def test_uncertain_call_is_refused_until_it_is_made_plainly(notebook, cells):  # noqa: F811
     with pytest.raises(UserError, match=r"set_scale.*would not reach the runs.*literal values"):
         sweep(notebook(MODEL, *cells))
-    file = model_file("f", notebook("numerics.set_scale(7)"), {})
-    assert (with_new_libraries(file), file.lost) == ("[32, 1, 1, 7]", [])
+    file = model_file("f", notebook("numerics.set_scale(7)"), {}, WORKSPACE)
+    assert with_new_libraries(file) == "[32, 1, 1, 7]"
 
 
 def test_imported_model_is_refused_if_it_would_miss_a_setting(notebook, monkeypatch, tmp_path):  # noqa: F811

@@ -1,18 +1,15 @@
-"""Copy the settings that a script or a notebook has made in other modules into the model file.
+"""Repeat the statements with which a script or a notebook has configured other libraries.
 
-A model's variables are copied by value. But the model also depends on lines such as these, which
-leave no trace in the script's variables:
+Most libraries keep their settings in compiled code or among their caches, where no comparison can read
+them. So the model file begins with lines such as these, in the caller's order:
 
-    decimal.getcontext().prec = 50   # an assignment: the runs get the current value
-    np.seterr(all="raise")           # a library setting: the runs repeat the call
-    import my_environments           # never used by name, so imported for a side effect
+    mpmath.mp.dps = 50                       # an assignment: the runs get the current value
+    torch.set_default_dtype(torch.float64)   # a call: the runs repeat it
+    import my_environments                   # never used by name, so imported for a side effect
 
-These lines come first in the model file, in the script's order, because a module may read earlier
-settings while it is being imported. None of the lines is executed again in this process.
-
-Of a notebook, only the settings of libraries are copied, and of each only the latest statement. Its
-cells run many times, and the user's own modules are reloaded between them. `lost_changes` reports the
-settings that are not copied.
+None of the lines is executed again in this process. Of a notebook, whose cells run many times, only the
+latest statement for each setting is copied. The settings in `library_settings.py` and the variables of
+the user's modules are compared by value instead.
 """
 
 from __future__ import annotations
@@ -23,13 +20,14 @@ import sys
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from functools import cached_property, reduce
+from functools import cached_property
 from itertools import chain
 from pathlib import PurePath
 from types import ModuleType
 
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.copying.definitions import Definitions, refusing
+from quorumlab.flows.python.copying.library_settings import COMPARED
 from quorumlab.flows.python.imported.sources import DEFINITIONS, is_own, sources_of
 from quorumlab.sim_core.text.messages import shortened
 
@@ -42,23 +40,16 @@ NOT_FOR_RUNS = re.compile(
 )
 """Matches settings that are never copied. Each run has its own seeds, process and services, and the
 model file must not contain a password."""
-FELT_EVERYWHERE = frozenset({"sys", "os", "warnings", "logging", "decimal", "numpy"})
+FELT_EVERYWHERE = frozenset({"sys", "os", "warnings", "logging", "numpy"})
 """Packages whose settings can affect a model that does not import them."""
-CHANGING_METHODS = ("update", "append", "extend", "insert", "add", "remove", "pop", "clear")
-ONLY_DISPLAY = re.compile(
-    r"(matplotlib|seaborn)\.|numpy\.set_printoptions"
-    r"|pandas\.(set_option\('|options\.)(display|mode\.chained_assignment)"
-)
-"""Matches the settings that the runs can do without, by their full name and their arguments."""
-ONLY_MESSAGES = ("logging.", "warnings.")
-ONLY_ERRORS = ("numpy.seterr", "sys.")
-"""Settings that decide whether a run fails, and leave its numbers alone."""
+ONLY_OUTPUT = ("logging.", "warnings.", "matplotlib.", "seaborn.", "numpy.set_printoptions")
+"""The beginnings of the settings that the runs can do without."""
 IMMUTABLE = (type(None), int, float, complex, str, bytes, range, PurePath)
 
 
 @dataclass
-class SetUp:
-    """The caller's statements that configure the modules used by the model."""
+class LibraryCalls:
+    """The caller's statements that configure the libraries that the model uses."""
 
     cells: Cells
     modules: Collection[str]
@@ -69,9 +60,6 @@ class SetUp:
     left_out: list[ast.AST] = field(default_factory=list)
     """Library settings that cannot be repeated, because they may not have been executed or their
     values are unknown."""
-    changed_names: set[str] = field(default_factory=set)
-    """The names of the variables and attributes that the script assigns in other modules. Their
-    values are expected to differ from those in the modules' files."""
 
     def __post_init__(self) -> None:
         for node in self._statements:
@@ -80,7 +68,7 @@ class SetUp:
             elif name := self._setting_called_by(node):
                 if self._can_repeat(node, name):
                     self.carried.append(node)
-                elif node not in self.cells.ahead and _may_change_numbers(node, name):
+                elif node not in self.cells.ahead and not name.startswith(ONLY_OUTPUT):
                     self.left_out.append(node)
 
     @cached_property
@@ -93,24 +81,19 @@ class SetUp:
                 latest[setting] = node
         return latest
 
+    def has_any_beside(self, nodes: Collection[ast.AST]) -> bool:
+        """Return whether a setting that may change a run's numbers is made outside the given nodes."""
+        return any(node not in nodes for node in (*self.of_libraries.values(), *self.left_out))
+
     def write(self, writer: Definitions) -> None:
         """Add the statements in `carried` to a draft of the model file. The draft must be empty.
 
         Raises:
             ConfigurationError: A value cannot be copied.
         """
-        earlier_imports: list[ast.AST] = []
-        for node in self._statements:
-            if node in self.carried:
-                writer.draft.add_to_head([*map(ast.unparse, earlier_imports)])
-                earlier_imports.clear()
-                with refusing(f"`{shortened(ast.unparse(node))}`"):
-                    writer.draft.add_to_head(self._texts_of(node, writer))
-            else:
-                user_modules = (
-                    name for name in self.cells.imported_by(node) if self._is_in_user_module(name)
-                )
-                earlier_imports += [ast.Import([ast.alias(name, "_")]) for name in user_modules]
+        for node in self.carried:
+            with refusing(f"`{shortened(ast.unparse(node))}`"):
+                writer.draft.add_to_head(self._texts_of(node, writer))
 
     @property
     def _statements(self) -> list[ast.AST]:
@@ -134,8 +117,8 @@ class SetUp:
                 details = []
             case _:
                 return ()
-        is_of_library = not name.startswith("os.") and not self._is_in_user_module(name)
-        return (name, *details) if is_of_library and _may_change_numbers(node, name) else ()
+        is_needed = not name.startswith("os.") and not name.startswith(ONLY_OUTPUT)
+        return (name, *details) if is_needed else ()
 
     def _texts_of(self, node: ast.AST, writer: Definitions) -> list[str]:
         """Return the source that reproduces a statement.
@@ -148,75 +131,24 @@ class SetUp:
             writer.bind(name)
         if not targets:
             return [ast.unparse(node)]
-        container = self._container_in(node)
         texts = []
-        filled = container and ast.unparse(container)
         for target in map(ast.unparse, targets):
             try:
                 value = eval(target, self.cells.variables)  # noqa: S307 - a look-up, from the caller's own script
             except AttributeError, LookupError:  # the line has not been executed
                 continue
-            self.changed_names.update(re.findall(r"\w+", target))
-            if target == filled:  # in place, because other modules may have imported it
-                content = writer.expression(writer.stand_in_for(value))
-                method = "extend" if isinstance(value, list) else "update"
-                texts += [f"{target}.clear()", f"{target}.{method}({content})"]
-            else:
-                texts.append(f"{target} = {writer.expression(writer.as_it_is(value))}")
+            texts.append(f"{target} = {writer.expression(value)}")
         return texts
 
     def _targets_of(self, node: ast.AST) -> list[ast.expr]:
-        """Return those targets of an assignment that belong to a module which the model uses.
-
-        An example is `rates.TABLE["a"]`.
-        """
+        """Return those targets of an assignment that belong to a library, such as `mp.dps`."""
         targets = node.targets if isinstance(node, ast.Assign) else []
         if isinstance(node, ast.AugAssign | ast.AnnAssign):
             targets = [node.target]
         parts: list[ast.expr] = [
             target for target in targets if isinstance(target, ast.Attribute | ast.Subscript)
         ]
-        container = self._container_in(node)
-        if container:
-            parts = [container]
-        return [
-            part for part in parts if self._full_name(part) and self._has_consistent_value(part)
-        ]
-
-    def _container_in(self, node: ast.AST) -> ast.expr | None:
-        """Given `TABLE[key] = 1` or `TABLE.update()`, return `TABLE` if a user's module owns it."""
-        match node:
-            case ast.Assign([ast.Subscript(owner, key)]) | ast.AugAssign(ast.Subscript(owner, key)):
-                if isinstance(key, ast.Constant):
-                    return None
-            case ast.Expr(ast.Call(ast.Attribute(owner, method))) if method in CHANGING_METHODS:
-                pass
-            case _:
-                return None
-        if not self._is_in_user_module(self._full_name(owner) or ""):
-            return None
-        first, *rest = ast.unparse(owner).split(".")
-        value = reduce(
-            lambda parent, name: getattr(parent, name, None), rest, self.cells.variables.get(first)
-        )
-        return owner if type(value) in (dict, list, set) else None
-
-    def _has_consistent_value(self, target: ast.expr) -> bool:
-        """Return whether all modules have seen the current value of an assignment's target.
-
-        The result is False if one of the user's modules was imported between two assignments to the
-        target, or if a module was reloaded.
-        """
-        text = ast.unparse(target)
-        kinds = ""
-        for node in self.cells.executed:
-            if isinstance(node, ast.Expr) and "reload(" in ast.unparse(node):
-                return False
-            if any(map(self._is_in_user_module, self.cells.imported_by(node))):
-                kinds += "i"
-            elif hasattr(node, "value") and re.match(rf"{re.escape(text)}\W", ast.unparse(node)):
-                kinds += "a"
-        return re.search("ai+a", kinds) is None  # assignment, imports, assignment
+        return list(filter(self._full_name, parts))
 
     def _setting_called_by(self, node: ast.AST) -> str | None:
         """Return the full name of the called function, if a statement configures a library."""
@@ -224,7 +156,7 @@ class SetUp:
             return None
         call = node.value
         name = self._full_name(call.func)
-        if name is None or not SETTING.search(name) or self._is_in_user_module(name):
+        if name is None or not SETTING.search(name):
             return None
         if name.startswith("os.") and NOT_FOR_RUNS.search(ast.unparse(node)):
             return None
@@ -268,8 +200,6 @@ class SetUp:
             match root:
                 case ast.Attribute(inner) | ast.Subscript(inner, ast.Constant()):
                     root = inner
-                case ast.Call(inner, [], []) if ast.unparse(inner).endswith("getcontext"):
-                    root = inner
                 case _:
                     return None
         if root.id not in self._origins or root.id not in self.cells.variables:
@@ -277,7 +207,8 @@ class SetUp:
         name = self._origins[root.id] + ast.unparse(node).removeprefix(root.id)
         packages = FELT_EVERYWHERE | {module.partition(".")[0] for module in self.modules}
         is_used = name.partition(".")[0] in packages
-        return name if is_used and not NOT_FOR_RUNS.search(name) else None
+        is_compared = name.startswith(COMPARED) or self._is_in_user_module(name)
+        return name if is_used and not is_compared and not NOT_FOR_RUNS.search(name) else None
 
     def _is_in_user_module(self, name: str) -> bool:
         """Return whether a dotted name begins with one of the user's modules in `modules`."""
@@ -324,18 +255,13 @@ def settings_missed_by(module: ModuleType, cells: Cells) -> list[ast.AST]:
     """Return the caller's settings of the libraries that a model's module imports."""
     sources = sources_of(module) if is_own(module) else []
     imports = {name for source in sources for name in source.imports()}
-    set_up = SetUp(cells, imports)
+    calls = LibraryCalls(cells, imports)
     packages = {name.partition(".")[0] for name in imports}
     return [
         node
-        for (name, *_), node in set_up.of_libraries.items()
-        if name.partition(".")[0] in packages and not name.startswith(ONLY_ERRORS)
+        for (name, *_), node in calls.of_libraries.items()
+        if name.partition(".")[0] in packages and not name.startswith("sys.")
     ]
-
-
-def _may_change_numbers(call: ast.AST, name: str) -> bool:
-    arguments = ast.unparse(call).partition("(")[2]
-    return not (name.startswith(ONLY_MESSAGES) or ONLY_DISPLAY.match(f"{name}({arguments}"))
 
 
 def _names_in(node: ast.AST) -> list[str]:

@@ -20,7 +20,7 @@ import numpy as np
 import pytest
 
 from quorumlab.flows.python.arguments.overrides import Arguments
-from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL
+from quorumlab.flows.python.copying.top_level import ABOUT_TOP_LEVEL
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_process.kinds.copied_variables import (
     expecting_no_change,
@@ -83,7 +83,7 @@ MODULES = {
             return repr((SETTINGS, SMALL, STAFF, WARDS, BY_KIND, Clinic.rooms, vars(CLINIC),
                          GRID.tolist(), QUEUE, COUNTS, sorted(NAMES)))
     """,
-    "local": "import os\nBEDS = int(os.environ.get('BEDS', 3))",
+    "town": "",
 }
 ALIASES = {
     "dictionary": ("x = config.SETTINGS['ward']", "x['beds'] = 7"),
@@ -176,8 +176,6 @@ ONLY_READ = {
     "circle": "a = [1]; a.append({'a': a})\ndef f(): return (a[1]['a'][0],)",
 }
 """Models that leave their data as it is. The last item that each returns is 1."""
-CARRY = "import sys; sys.modules"
-"""A line under the guard that forces a script to be carried."""
 
 
 class Swept(NamedTuple):
@@ -219,15 +217,20 @@ def project(tmp_path, monkeypatch):
         sys.modules.pop(name, None)
 
 
-def script(top, guarded="pass", after="pass", end=""):
+def script(top, guarded="pass", after="pass", end="", guard="__name__ == '__main__'"):
     """Execute a script, and return what its sweep and a call by hand after it have given."""
     body = indent(f"{guarded}\nswept = sweep(f)\nby_hand = f()\n{after}", "    ")
     path = Path("study.py").absolute()
-    path.write_text(f"{top}\nif __name__ == '__main__':\n{body}\n{end}")
+    path.write_text(f"{top}\nif {guard}:\n{body}\n{end}")
     os.utime(path, (1e9, 1e9))  # before this process began
     linecache.checkcache()
     variables = runpy.run_path(str(path), {"sweep": sweep}, "__main__")
     return variables["swept"], variables["by_hand"]
+
+
+def copied_script(top, lines="pass", after="pass"):
+    """Like `script`, for one without a guard, which cannot be imported."""
+    return script(top, lines, after, guard="True")
 
 
 def with_alias(name):
@@ -237,7 +240,7 @@ def with_alias(name):
 
 @pytest.mark.parametrize("name", ALIASES)
 def test_part_of_a_module_stays_that_part_in_a_carried_script(name):
-    swept, by_hand = script(with_alias(name), CARRY)
+    swept, by_hand = copied_script(with_alias(name))
     assert swept == (by_hand, False, [])
     assert re.search("[57]", by_hand)
 
@@ -267,10 +270,9 @@ def test_change_of_a_part_under_the_guard_reaches_the_module(guarded):
     assert swept == (by_hand, False, [])
 
 
-def test_change_through_an_alias_that_cannot_be_carried_is_named(notebook):  # noqa: F811
+def test_change_through_a_loop_variable_reaches_the_module(notebook):  # noqa: F811
     model = notebook(with_alias("array"), "for w in config.WARDS[:]: w['beds'] = 5")
-    with pytest.raises(UserError, match=r"`w\['beds'\] = 5` would not reach the runs"):
-        sweep(model)
+    assert sweep(model) == (model(), False, [])
 
 
 def test_generator_of_a_module_is_shared_with_it(notebook):  # noqa: F811
@@ -302,9 +304,9 @@ def test_pilot_call_leaves_nothing_in_an_imported_script(name):
 def test_run_fails_if_it_changes_what_a_pilot_call_may_have_changed(notebook, name):  # noqa: F811
     top = HIDDEN_STATES[name]
     refusal = f"called before.* changes {name}. Every.*running again the lines"
-    assert script(top, CARRY)[0] == (1, False, [])
+    assert copied_script(top)[0] == (1, False, [])
     with pytest.raises(Unusable, match=refusal):
-        script(top, f"f(); {CARRY}")
+        copied_script(top, "f()")
     with pytest.raises(Unusable, match=refusal):
         sweep(notebook(top, "f()"))
     assert sweep(notebook(top)) == (1, False, [])
@@ -312,7 +314,7 @@ def test_run_fails_if_it_changes_what_a_pilot_call_may_have_changed(notebook, na
 
 @pytest.mark.parametrize("name", ONLY_READ)
 def test_reading_data_after_a_pilot_call_is_no_change(name):
-    swept, _ = script(ONLY_READ[name], f"f(); {CARRY}")
+    swept, _ = copied_script(ONLY_READ[name], "f()")
     assert (swept.result[-1], swept.is_imported) == (1, False)
     assert variables_in_doubt("f_from_cells.py")
 
@@ -320,7 +322,7 @@ def test_reading_data_after_a_pilot_call_is_no_change(name):
 @pytest.mark.parametrize("name", STATES)
 def test_state_in_a_carried_script_is_refused(name):
     with pytest.raises(UserError, match=f"called before.* changes {name}. Every"):
-        script(STATES[name], f"f(); {CARRY}")
+        copied_script(STATES[name], "f()")
 
 
 @pytest.mark.parametrize("name", [n for n in STATES if n not in ("seen", "LOG")])
@@ -338,7 +340,7 @@ def test_alias_that_is_made_again_still_has_the_state(notebook):  # noqa: F811
 
 @pytest.mark.parametrize("name", WITHOUT_STATE)
 def test_harmless_pilot_call_is_not_refused(name):
-    swept, _ = script(WITHOUT_STATE[name], f"f(); {CARRY}")
+    swept, _ = copied_script(WITHOUT_STATE[name], "f()")
     assert swept[:2] == (1, False)
 
 
@@ -419,13 +421,12 @@ def test_method_that_no_run_calls_is_no_pilot_call(guarded, n):
     assert swept.result.n() == n
 
 
-def test_setter_that_was_imported_by_name_is_refused_unless_it_follows_the_sweep():
+@pytest.mark.parametrize(
+    ("guarded", "after", "n"), [("use(3)", "pass", 3), ("pass", "use(3)", None)]
+)
+def test_setter_reaches_the_runs_unless_it_follows_the_sweep(guarded, after, n):
     top = "import config\nfrom config import use\ndef f(): return config.CURRENT"
-    with pytest.raises(UserError, match=r"`use\(3\)` would not reach the runs"):
-        script(top, "use(3)")
-    del sys.modules["config"]
-    swept, by_hand = script(top, CARRY, after="use(3)")
-    assert swept == (by_hand, False, [])
+    assert script(top, guarded, after)[0].result == n
 
 
 @pytest.mark.parametrize(
@@ -433,7 +434,7 @@ def test_setter_that_was_imported_by_name_is_refused_unless_it_follows_the_sweep
     [("if f(): np.set_printoptions(precision=8)", "pass"), ("pass", "np.seterr(**np.geterr())")],
 )
 def test_setting_that_cannot_change_a_run_is_not_refused(guarded, after):
-    swept, _ = script("import numpy as np\ndef f(): return 1", f"{CARRY}\n{guarded}", after)
+    swept, _ = copied_script("import numpy as np\ndef f(): return 1", guarded, after)
     assert swept == (1, False, [])
 
 
@@ -450,7 +451,7 @@ def test_script_that_may_change_the_state_of_a_pilot_call_must_reset_it():
 
 
 def test_call_after_the_sweep_is_no_pilot_call():
-    assert script(STATES["waits"], CARRY)[0] == (1, False, [])
+    assert copied_script(STATES["waits"])[0] == (1, False, [])
 
 
 def test_pilot_call_above_the_guard_is_refused():
@@ -491,8 +492,10 @@ def test_script_that_gives_the_same_again_is_imported(top, guarded):
         "import pandas as pd\nN = pd.Series(range(999)).sample(3).tolist()",
         "import secrets\nN = secrets.token_hex()",
         "import config\nN = config.noise()",
-        "import os\nN = os.environ.get('BEDS')",
-        "from local import BEDS as N",
+        "import random\nN = random.random() < 2",
+        "import numpy as np\nN = np.random.rand() < 2",
+        "import numpy as np\nN = np.random.default_rng().random() < 2",
+        "import time\nN = time.time()",
         "import argparse\np = argparse.ArgumentParser()\np.add_argument('n')\na = p.parse_args()\nN = 1",
         "open('log.txt', 'w').close()\nN = 1",
         "if __name__ == '__main__': M = 2\nprint(M)\nN = 1",
@@ -516,7 +519,7 @@ def test_generator_at_the_top_does_not_make_all_runs_equal(made):
         "def g(): return 5\ndef f(): return eval('g')()",
         "import os\nN = os.getenv('BEDS')\ndef g(): return 5\ndef f(): return eval('g')(), N",
         "import threading\nLOCK = threading.Lock()\ndef f(): return LOCK.locked()",
-        "import time\nSTART = time.time()\ndef f(): return time.time() >= START",
+        "import os, tempfile\nOWN = tempfile.mkdtemp()\ndef f(): return os.path.isdir(OWN)",
         "import config\nconfig.use(6)\ndef f(): return config.CURRENT",
     ],
 )
@@ -534,7 +537,7 @@ def test_script_that_cannot_be_carried_is_imported(top):
     ],
 )
 def test_copy_is_complete(top):
-    swept, by_hand = script(top, CARRY)
+    swept, by_hand = copied_script(top)
     assert swept == (by_hand, False, [])
 
 
@@ -543,15 +546,31 @@ def test_copy_is_complete(top):
     [
         ("ward = config.chosen(6)", "config.CURRENT"),
         ("first = config.Stop()", "len(config.Stop.every)"),
-        ("class Mine(config.Rule): pass", "len(config.Rule.known)"),
     ],
 )
-def test_input_that_a_cell_has_set_in_passing_is_refused_until_a_reload(notebook, line, read):  # noqa: F811
+def test_input_that_a_cell_has_set_in_passing_reaches_the_runs(notebook, line, read):  # noqa: F811
     model = notebook("import config", f"def f(): return {read}", line)
-    with pytest.raises(UserError, match=f"`{re.escape(line[:10])}.*would not reach the runs"):
-        sweep(model)
+    assert sweep(model).result == model() != 0
     assert not sweep(notebook("import importlib; importlib.reload(config)")).result
+
+
+def test_class_that_a_cell_has_registered_in_a_module_is_refused_by_name(notebook):  # noqa: F811
+    cells = "import config", "class Mine(config.Rule): pass"
+    with pytest.raises(UserError, match=r"config\.Rule\.known"):
+        sweep(notebook(*cells, "def f(): return len(config.Rule.known)"))
 
 
 def test_lines_below_the_guard_are_not_imported():
     assert script("N = 1\ndef f(): return N", end="N = 2\nprint(swept)")[0] == (1, True, [])
+
+
+def test_counter_that_a_script_puts_into_a_module_reaches_the_runs():
+    top = "import config, itertools\ndef f(): return next(config.IDS)"
+    swept, by_hand = script(top, "config.IDS = itertools.count(5, 2)")
+    assert (swept.result, by_hand) == (5, 5)
+
+
+def test_value_of_a_module_that_cannot_be_copied_is_refused_by_name():
+    top = "import config\ndef f(): return next(config.IDS)"
+    with pytest.raises(UserError, match=r"config\.IDS as it is.*cannot be stored"):
+        script(top, "config.IDS = config.MORE = (n for n in [1])")
