@@ -30,7 +30,6 @@ from quorumlab.flows.python.imported.bytecode import (
     members_of,
 )
 from quorumlab.sim_core.model_process.checkpoints.iterators import ITERATOR_REDUCERS
-from quorumlab.sim_core.model_process.protocol import OF_CELLS
 
 ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes})
 PROTOCOL = 4
@@ -113,15 +112,24 @@ def _with_members(variable: Variable, home: str) -> Iterator[Variable]:
         yield from _with_members(member, home)
 
 
-def fingerprint_of(variable: Variable, folders: Folders | None = None) -> Fingerprint:
-    """Return the fingerprint of a variable's current value."""
-    return _Hasher(folders).fingerprint(variable.value)
+def fingerprint_of(
+    variable: Variable, script: str = "__main__", folders: Folders | None = None
+) -> Fingerprint:
+    """Return the fingerprint of a variable's current value.
+
+    Args:
+        variable: The variable.
+        script: The name of the module that has the caller's definitions in this process.
+        folders: The folders of this process, if it is a new import.
+    """
+    return _Hasher(script, folders).fingerprint(variable.value)
 
 
 class _Hasher:
     """Hashes one value."""
 
-    def __init__(self, folders: Folders | None) -> None:
+    def __init__(self, script: str, folders: Folders | None) -> None:
+        self._script = script
         self._folders = folders
         self._states: list[str] = []
         self._is_complete = True
@@ -169,29 +177,29 @@ class _Hasher:
             if not _is_global_generator(value):
                 self._states.append(self._hash(state))
             return []
-        parts = _parts_of_code(value) or _parts_of_data(value) or _reduced(value)
+        parts = _parts_of_code(value, self._script) or _parts_of_data(value) or _reduced(value)
         self._is_complete &= bool(parts)
         return parts
 
 
-def _parts_of_code(value: Any) -> list[object]:
+def _parts_of_code(value: Any, script: str) -> list[object]:
     """Return the parts of a module, class or function. Their attributes are variables of their own."""
     if isinstance(value, ModuleType):
         return [value.__name__]
     if isinstance(value, type):
         return [base.__name__ for base in value.__mro__]
     if isinstance(value, FunctionType):
-        return _parts_of_function(value)
+        return _parts_of_function(value, script)
     if isinstance(value, Enum):
         return [value.name, value.value]
     return [*functions_in(value)] if hasattr(type(value), "__get__") else []  # a decorated function
 
 
-def _parts_of_function(function: FunctionType) -> list[object]:
+def _parts_of_function(function: FunctionType, script: str) -> list[object]:
     code = function.__code__
     home = str(function.__globals__.get("__name__", "__main__"))
     parts: list[object] = [home, code.co_qualname]
-    if home == "__main__" or home.endswith(OF_CELLS):  # a generated file has another layout
+    if home == script:  # a generated file has another layout
         nodes: list[Any] = [node for node in ast.walk(tree_of(code)) if is_source_of(node, code)]
         parts = [ast.unparse(nodes[-1].body) if nodes else code.co_name]
     elif code.co_name == "<lambda>":

@@ -141,7 +141,7 @@ def report_of(request: Request) -> Report:
         importlib.import_module(name)
     variables = list(variables_in(request.modules, script, request.names))
     return Report(
-        {variable.key: fingerprint_of(variable, folders) for variable in variables},
+        {variable.key: fingerprint_of(variable, request.file, folders) for variable in variables},
         [setting.statement for setting in library_settings()],
         draws.has_drawn,
         effects.has_written,

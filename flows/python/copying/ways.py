@@ -91,7 +91,10 @@ def way_to_the_runs(model: Any, choices: Choices, workspace: Path, files: ExitSt
     # Each import would repeat the writing, and would give all runs the same random numbers.
     report = comparison.report
     of_script = {key: value for key, value in report.fingerprints.items() if key.startswith(":")}
-    if report.has_written or any(value.generators for value in of_script.values()):
+    needs_import = top_level.needs_own_name or any(v.is_temporary for v in of_script.values())
+    if (report.has_written and not needs_import) or any(
+        value.generators for value in of_script.values()
+    ):
         with suppress(ConfigurationError, FileWriteError):  # the import needs no copy
             return _use_file(model, model_file(_title_of(model), model, {}, workspace), files)
     if not top_level.needs_own_name:

@@ -195,7 +195,7 @@ def test_script_that_changes_a_value_is_never_imported(script, change):
 
 
 def test_script_is_imported_if_its_guard_leaves_the_values_as_they_were(script):
-    assert is_imported(script(LOCKED, "print(N, len(L)); L.sort(); sweep(f)"))
+    assert is_imported(script(LOCKED, "print(N, len(L)); N = len(sorted(L)); sweep(f)"))
 
 
 @pytest.mark.parametrize(
