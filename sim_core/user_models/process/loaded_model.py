@@ -54,6 +54,7 @@ from quorumlab.sim_core.user_models.process.control.shared_libraries import (
     LibraryServer,
 )
 from quorumlab.sim_core.user_models.process.control.slow_import import SlowImport
+from quorumlab.sim_core.user_models.process.gpus import OUT_OF_MEMORY, gpu_variables, memory_advice
 from quorumlab.sim_core.user_models.process.isolation import Isolation
 from quorumlab.sim_core.user_models.process.late_libraries import (
     Installed,
@@ -65,11 +66,11 @@ from quorumlab.sim_core.user_models.process.shared_writing import this_writer
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.secret_values import Secrets, is_secret
 from quorumlab.sim_core.user_models.settings.stamp import has_current_stamp
+from quorumlab.sim_core.versions.file_log import FileLog
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version, library_differences
-from quorumlab.sim_core.versions.written import WrittenFiles
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.process.control.spare import Spare
@@ -88,6 +89,7 @@ class LoadedModel:
         self.python = settings.python
         self.program = settings.program
         self.key = key_of(settings)
+        self.gpus = settings.resources.gpus
         self._job = settings.hydra.job
         self._is_of_earlier_release = bool(settings.frozen) and not has_current_stamp(
             vars(settings)
@@ -99,7 +101,7 @@ class LoadedModel:
             spare.await_pause()
         self.store = store
         self.checkout = Checkout(version, store, spare.checkout if spare else None)
-        self.written = WrittenFiles(store.workspace, name_of(settings.program))
+        self.file_log = FileLog(store.workspace, name_of(settings.program))
         self.expected = store.expected(version.id)
         """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""
         self.is_clean = True
@@ -281,7 +283,7 @@ class LoadedModel:
         record = record_of(
             events,
             self._inherited,
-            fixed=self.fixed_variables,
+            fixed=self.fixed_variables | gpu_variables(self.gpus),
             copied=self._job.env_copy,
             package=parts[0].partition(".")[0] if parts else "",
         )
@@ -331,13 +333,9 @@ class LoadedModel:
         return self._calls[id(settings)][1]
 
     def explained(self, error: ModelFailed) -> str:
-        """Return an error with the user's own paths, and with advice if it is about a hidden output."""
+        """Return an error with the user's own paths, and with advice if a GPU was full."""
         text = self.checkout.as_original(str(error))
-        if hidden := [name for name in self.checkout.version.outputs if name in text]:
-            text += (
-                f"\n  Runs do not see what earlier runs wrote. To read it, set inputs=[{hidden[0]}]"
-            )
-        return text
+        return f"{text}\n  {memory_advice(self.gpus)}" if OUT_OF_MEMORY.search(text) else text
 
     def close(self) -> None:
         """End the process and remove the copy."""
@@ -398,6 +396,7 @@ class LoadedModel:
         copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
         variables = (
             variables
+            | gpu_variables(self.gpus)
             | self.fixed_variables
             | {
                 COPY: json.dumps(
@@ -499,6 +498,7 @@ def key_of(settings: ExternalSettings) -> Hashable:
         settings.python,
         settings.program,
         is_reimported,
+        settings.resources.gpus,
         *sorted(job.env_set.items()),
         *job.copied().items(),
     )

@@ -24,11 +24,11 @@ from quorumlab.sim_core.versions.version import Version
 
 BEYOND_FILES = "data from a server, a program or a library"
 """Messages name this as the input that has changed."""
-OF_TODAY = ("frozen", "workspace", "program", "python")
+OF_TODAY = ("frozen", "workspace", "program", "python", "resources")
 
 
 def repeated(stored: RunSpec, today: ExternalSettings) -> RunContent:
-    """Execute a stored run in today's version, which has its code hash. Nothing is stored or delivered.
+    """Execute a stored run in today's version, which has its code hash. Nothing is stored.
 
     Raises:
         ConfigurationError: the run fails now.
