@@ -120,7 +120,7 @@ class NewImport:
         root = start if any(file.is_relative_to(start) for file in files) or not files else None
         store = VersionStore(self.workspace)
         project = Project(root or files[-1].parent, start, store.workspace)
-        version, contents = freeze(project, find_mentions(files, start), {})
+        version, contents = freeze(project, find_mentions(files, start))
         hold(version, contents)
         return Checkout(version, store)
 
