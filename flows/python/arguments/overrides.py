@@ -25,7 +25,6 @@ from quorumlab.flows.python.arguments.intervention import InterventionArgument
 from quorumlab.flows.python.arguments.parameters import Parameters
 from quorumlab.flows.python.copying.model_file import POLICIES
 from quorumlab.flows.python.copying.ways import check_same_values, way_to_the_runs
-from quorumlab.flows.python.notebook.kernel import is_in_cells
 from quorumlab.flows.python.reading.load_results import chosen_workspace
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import model_names
@@ -147,11 +146,6 @@ class Arguments:
             check_same_values(function, self._workspace_folder())
         rows = [[*row, *change_row] for row in rows for change_row in changes]
         self.parts = [row_parts for row_parts in parameters.parts for _ in changes]
-        # A notebook cell is run again after each edit, with the same experiment name. A command
-        # would reject that name as taken, but here the earlier experiment is renamed instead.
-        is_edited_often = self.settings["name"] is not None and is_in_cells()
-        if is_edited_often:
-            setting_overrides.append("experiment.keep_old=true")
         user_overrides = [override for override in self.overrides if override not in SWEEP_FLAGS]
         return [
             *self._orchestrator(),
