@@ -446,8 +446,8 @@ def test_script_that_reads_the_environment_is_imported_if_a_copy_would_hold_a_pi
 def test_script_that_may_change_the_state_of_a_pilot_call_must_reset_it():
     top = f"import numpy as np\n{STATES['waits']}"
     with pytest.raises(UserError, match="changes waits"):
-        script(top, "f(); print(np.round(waits, 2))")
-    assert script(top, "f(); print(np.round(waits, 2)); waits = []")[0].result == 1
+        script(top, "f(); np.random.permutation(waits)")
+    assert script(top, "f(); np.random.permutation(waits); waits = []")[0].result == 1
 
 
 def test_call_after_the_sweep_is_no_pilot_call():
