@@ -30,6 +30,7 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.system.log import BothLoggers
+from quorumlab.sim_core.user_models.process.compiled_code import trim_cache
 from quorumlab.sim_core.versions.private_copy import copies
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry
@@ -197,6 +198,7 @@ def _alert(listener: ProgressListener, log: Log, text: str) -> None:
 
 def _remove_abandoned_files(workspace: Workspace, name: str) -> None:
     copies.remove_abandoned()
+    trim_cache()
     temporary.remove_abandoned()
     temporary.remove_abandoned(workspace.folder)
     temporary.remove_abandoned(workspace.experiment(name))

@@ -52,6 +52,7 @@ from quorumlab.sim_core.settings.ledger import RetentionConfig
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.user_models.process import compiled_code
 from quorumlab.sim_core.versions.private_copy.copies import abandoned, remove_abandoned
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.history.deleted_files import remove_files
@@ -206,6 +207,7 @@ def find_removals(
         _unused_attempts(workspace, ledger, note),
         _file_removal("versions of models without an experiment", _unused_versions(ledger)),
         _file_removal("unfinished files", unfinished_files(workspace)),
+        _file_removal("compiled code of models", compiled_code.entries()),
         *_left_by_kills(workspace, ledger),
     ]
     derived = _old_derived_files(workspace, ledger, retention, sum(r.n_bytes for r in removals))

@@ -36,7 +36,7 @@ The order of events
 5. `ending` completes the model's files, and the last response brings the results.
 
 Meanwhile, `opened` and `startup` record which files the run uses, and `position` shows quorumlab
-where the run stands. `probe` times and profiles a model for `profile` and `benchmark`.
+where the run stands. `compiled` shares machine code between runs. `probe` times and profiles a model for `profile` and `benchmark`.
 
 Stored checkpoints can name whatever a running model or its stepper holds: the contents of `calling`,
 `reading` and `checkpoints`, and of the modules beside this file. Do not move or rename those.

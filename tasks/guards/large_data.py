@@ -42,7 +42,7 @@ def free_bytes(config: ExperimentConfig) -> int:
 class DataWatch:
     """Estimates what the runs of one round will store, from those that have finished."""
 
-    def __init__(self, config: ExperimentConfig, n_runs: Mapping[int, int]) -> None:
+    def __init__(self, config: ExperimentConfig, n_runs: Mapping[str, int]) -> None:
         """`n_runs` has the number of runs to be simulated at each point."""
         self._config = config
         self._unseen = dict(n_runs)
@@ -53,7 +53,7 @@ class DataWatch:
         """The bytes of what `collect.keep` can leave out, by name."""
         self._other = Counter[str]()
 
-    def note(self, point: int, last: Segment) -> None:
+    def note(self, point: str, last: Segment) -> None:
         """Take the last segment of a run. Any thread may call this."""
         if n_runs := self._unseen.pop(point, 0):
             self._seen.append((n_runs, last.details, sum(output.size for output in last.outputs)))

@@ -46,6 +46,7 @@ from typing import IO, TYPE_CHECKING, NoReturn, cast
 from .. import forking, opened
 from ..calling.head_start import import_libraries_and_wait
 from ..calling.loading import ImportedTwice
+from ..compiled import prepare_compiler, watch_numba
 from ..ending import (
     Files,
     files_being_written,
@@ -89,6 +90,7 @@ def main(target: str, mode: str = "") -> None:
     share_position()
     import_from_copy()
     opened.install()
+    watch_numba()
     model = Target(target)
     reply = partial(send_and_wait, responses, requests)
     if os.environ.pop(HEAD_START, "") and isinstance(model.python, PythonModel):
@@ -121,6 +123,7 @@ def main(target: str, mode: str = "") -> None:
             if not model.late_imports.may_fork:
                 request["isolation"] = "process"
             model.expect(request)
+            prepare_compiler()
             isolate(model, request, responses, prepare_forks())
 
 

@@ -65,6 +65,8 @@ MISS = "m"
 LIST = "l"
 SEEDS = "QUORUMLAB_SEEDS"
 """The variable with the seeds of the run, and the kind of a note on a seed (`../command_seeds.py`)."""
+COMPILED = "QUORUMLAB_COMPILED"
+"""The variable that names the cache of compiled code (`../compiled`)."""
 
 _PREFIX = os.path.dirname(os.path.dirname(os.__file__))
 _OF_MODULES = (os.path.dirname(os.__file__), use.MODEL_PROCESS)
@@ -81,6 +83,7 @@ FOREIGN = (
         os.path.normpath(os.path.expanduser(f"~/{name}matplotlib"))
         for name in (".cache/", ".config/", ".")
     ),
+    *filter(None, [os.environ.get(COMPILED)]),
     "\\\\.\\",  # a device of Windows
 )
 """Beginnings of paths that are not the user's: code without a file, Python, quorumlab, and caches."""

@@ -12,7 +12,7 @@ from typing import Any
 from ..libraries import copy
 from ..opened import unnoticed
 from ..protocol import Unusable, is_own_file
-from ..startup._quorumlab_files import STARTS_A_PROGRAM
+from ..startup._quorumlab_files import COMPILED, STARTS_A_PROGRAM
 from ..startup._quorumlab_use import files_opened_by
 
 CHANGES = {
@@ -36,7 +36,13 @@ class Guard:
         self.is_active = False
         names = (".cache", ".config", ".matplotlib")
         caches = (os.path.expanduser(f"~/{name}") for name in names)  # noqa: PTH111
-        folders = (copy().get("top", "/"), os.devnull, "/dev", *caches)
+        folders = (
+            copy().get("top", "/"),
+            os.environ.get(COMPILED, "/dev"),
+            os.devnull,
+            "/dev",
+            *caches,
+        )
         self._free = set(map(os.path.realpath, folders))
         self._temporary = Path(tempfile.gettempdir()).resolve()
 

@@ -46,6 +46,7 @@ from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.edits.editing import EditedFiles, is_from_before_stamps
 from quorumlab.sim_core.user_models.parameters.given import Call, call_of
 from quorumlab.sim_core.user_models.parameters.signatures import signature_of
+from quorumlab.sim_core.user_models.process.compiled_code import cache_variables
 from quorumlab.sim_core.user_models.process.control.handle import ModelProcess
 from quorumlab.sim_core.user_models.process.control.shared_libraries import (
     ACCEPTED,
@@ -90,6 +91,7 @@ class LoadedModel:
         self.program = settings.program
         self.key = key_of(settings)
         self.gpus = settings.resources.gpus
+        self._cache_variables = cache_variables()
         self._job = settings.hydra.job
         self._is_of_earlier_release = bool(settings.frozen) and not has_current_stamp(
             vars(settings)
@@ -283,7 +285,7 @@ class LoadedModel:
         record = record_of(
             events,
             self._inherited,
-            fixed=self.fixed_variables | gpu_variables(self.gpus),
+            fixed=self.fixed_variables | gpu_variables(self.gpus) | self._cache_variables,
             copied=self._job.env_copy,
             package=parts[0].partition(".")[0] if parts else "",
         )
@@ -397,6 +399,7 @@ class LoadedModel:
         variables = (
             variables
             | gpu_variables(self.gpus)
+            | self._cache_variables
             | self.fixed_variables
             | {
                 COPY: json.dumps(

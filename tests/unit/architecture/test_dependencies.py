@@ -81,8 +81,8 @@ def test_what_is_declared_is_imported() -> None:
 
 
 def test_process_of_a_model_starts_on_the_standard_library_alone() -> None:
-    """Only a function may import a library, once the model has turned out to use it."""
-    files = list(USERS_PYTHON.rglob("*.py"))
+    """A library is imported only once the model has turned out to use it, as Numba's cache is."""
+    files = [path for path in USERS_PYTHON.rglob("*.py") if not path.match("compiled/numba_*")]
     names: set[str] = set()
     for node in (node for path in files for node in ast.parse(path.read_bytes()).body):
         if isinstance(node, ast.Import):

@@ -1,0 +1,47 @@
+"""The folder in which the runs of a user's models share compiled code (`model_process/compiled`).
+
+Loading an entry executes it. So the folder is private to the user and the machine, and not in a workspace,
+which may come from a colleague. Each entry is named by a hash of what it was compiled from, so all
+workspaces can share them.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from quorumlab.sim_core.model_process.startup._quorumlab_files import COMPILED
+from quorumlab.sim_core.system.folders.user_folders import private_folder
+
+MAX_BYTES = 500 * 10**6
+JAX_FOLDER = "JAX_COMPILATION_CACHE_DIR"
+JAX_SECONDS = "JAX_PERSISTENT_CACHE_MIN_COMPILE_TIME_SECS"
+
+
+def cache_folder() -> Path:
+    """Return the folder. It is made with the first entry."""
+    return private_folder().resolve() / "quorumlab-compiled"
+
+
+def cache_variables() -> dict[str, str]:
+    """Return the variables that give a model's process the cache. JAX's stay as the user has set them."""
+    folder = str(cache_folder())
+    for_jax = {JAX_FOLDER: folder, JAX_SECONDS: "0.05"}
+    return {COMPILED: folder} | ({} if JAX_FOLDER in os.environ else for_jax)
+
+
+def entries() -> list[Path]:
+    """Return the files of the cache."""
+    return list(cache_folder().glob("*"))
+
+
+def trim_cache() -> None:
+    """Remove the oldest entries beyond `MAX_BYTES`. A constant that depends on the seed adds one for each run."""
+    with suppress(FileNotFoundError):  # another command is doing the same
+        statuses = {file: file.stat() for file in entries()}
+        n_bytes = 0
+        for file in sorted(statuses, key=lambda file: -statuses[file].st_mtime):
+            n_bytes += statuses[file].st_size
+            if n_bytes > MAX_BYTES:
+                file.unlink()

@@ -1,0 +1,209 @@
+"""Runs share what Numba has compiled, and never get the machine code of other values."""
+
+import os
+import stat
+
+import pytest
+
+from quorumlab.sim_core.user_models.process import compiled_code
+from quorumlab.sim_core.user_models.process.compiled_code import cache_folder
+from tests.support.commands.inline import call
+from tests.support.commands.projects import ran, write
+
+HEAD = """
+import collections, enum, math
+import numba, numpy as np
+from numba import njit
+import settings
+
+RATE = 0
+Limits = collections.namedtuple("Limits", "low high")
+"""
+FUNCTIONS = """
+@njit
+def of_global(x):
+    return RATE * x
+
+@njit(cache=True)
+def asks_for_cache(x):
+    return RATE * x
+
+@njit
+def of_callee(x):
+    return of_global(x) + 1
+
+@njit("int64(int64)")
+def declared(x):
+    return x + 1
+
+@njit
+def of_declared(x):
+    return declared(x) * RATE
+
+@njit
+def of_array(x):
+    return TABLE[1] * x
+
+@njit
+def of_named_tuple(x):
+    return LIMITS.high * x
+
+@njit
+def of_module(x):
+    return settings.RATE * x + int(math.sqrt(np.abs(0.0)))
+
+@njit
+def of_inner_function(x):
+    def scaled(y):
+        return RATE * y
+    return scaled(x)
+
+@njit
+def of_function_argument(function, x):
+    return function(x)
+
+@njit
+def recursive(x):
+    return 0 if x == 0 else RATE + recursive(x - 1)
+
+def closure(rate):
+    return njit(lambda x: rate * x)
+
+def with_default(rate):
+    inner = njit(lambda x, factor=rate: factor * x)
+    return njit(lambda x: inner(x))
+
+def run(rate=1, seed=0):
+    global RATE, TABLE, LIMITS
+    RATE = settings.RATE = rate
+    TABLE = np.array([0, rate])
+    LIMITS = Limits(0, rate)
+    cached = {
+        "callee": of_callee, "global": of_global, "asked": asks_for_cache, "declared": of_declared,
+        "array": of_array, "tuple": of_named_tuple, "module": of_module, "inner": of_inner_function,
+        "closure": closure(rate), "default": with_default(rate),
+    }
+    results = {name: function(10) for name, function in cached.items()}
+    results["compiled"] = sum(function.stats.cache_misses.total() for function in cached.values())
+    return results | {"argument": of_function_argument(of_global, 10), "recursive": recursive(10)}
+"""
+IN_TURN = ("check_seed=false", "executor=inline", "experiment.replicates=2")
+
+
+@pytest.fixture(autouse=True)
+def _empty_project_and_cache(monkeypatch, tmp_path, tmp_path_factory):
+    monkeypatch.chdir(tmp_path)
+    folder = tmp_path_factory.mktemp("cache").resolve() / "compiled"
+    monkeypatch.setattr(compiled_code, "cache_folder", lambda: folder)
+
+
+def sweep(code, *words):
+    write({"m.py": HEAD + code, "settings.py": "RATE = 0"})
+    return ran("-m", "--model", "m.py:run", *IN_TURN, *words)
+
+
+@pytest.mark.parametrize(
+    "isolation",
+    ["null", *(pytest.param(each, marks=pytest.mark.nightly) for each in ("reimport", "process"))],
+)
+def test_each_value_is_compiled_once(isolation):
+    done = sweep(FUNCTIONS, "parameters.rate=2,3", f"isolation={isolation}")
+    for name in ("global", "asked", "array", "tuple", "module", "inner", "closure", "default"):
+        assert done.values(name) == [20, 20, 30, 30], name
+    assert done.values("argument") == done.values("recursive") == [20, 20, 30, 30]
+    assert (done.values("callee"), done.values("declared")) == ([21, 21, 31, 31], [22, 22, 33, 33])
+    assert done.values("compiled")[1::2] == [0, 0]
+    assert not any("inputs" in run["details"] for run in done.runs)
+
+
+def test_function_keeps_the_value_that_it_was_first_compiled_with():
+    code = """
+@njit
+def inner():
+    return RATE
+
+@njit
+def outer():
+    return inner()
+
+def run(first="outer", seed=0):
+    global RATE
+    RATE = 1
+    if first != "nothing":
+        globals()[first]()
+    RATE = 2
+    return {"inner": inner(), "outer": outer()}
+"""
+    done = sweep(code, "parameters.first=outer,inner,nothing")
+    assert done.values("inner") == done.values("outer") == [1, 1, 1, 1, 2, 2]
+
+
+def test_closures_from_different_runs_stay_apart_in_one_run():
+    code = """
+def closure(rate):
+    return njit(lambda x: rate * x)
+
+def run(rates="2", seed=0):
+    return {"sum": sum(closure(int(rate))(10) for rate in rates.split("_"))}
+"""
+    done = sweep(code, "parameters.rates='2','3','2_3'", "experiment.replicates=1")
+    assert done.values("sum") == [20, 30, 50]
+
+
+def test_own_overload_of_a_library_function_is_never_stored():
+    code = """
+from numba.extending import overload
+
+@overload(np.polyfit)
+def _(x):
+    rate = RATE
+    return lambda x: rate * x
+
+@njit
+def scaled(x):
+    return np.polyfit(x)
+
+def run(rate=1, seed=0):
+    global RATE
+    RATE = rate
+    return {"y": scaled(10)}
+"""
+    assert sweep(code, "parameters.rate=2,3").values("y") == [20, 20, 30, 30]
+
+
+def test_later_command_compiles_only_what_an_edit_has_changed_and_clean_removes_it():
+    code = """
+@njit
+def first():
+    return 1
+
+@njit
+def second():
+    return {}
+
+def run(seed=0):
+    total = first() + second()
+    return {{"total": total, "hits": first.stats.cache_hits.total()}}
+"""
+    assert sweep(code.format(10)).values("total") == [11, 11]
+    edited = sweep(code.format(20))
+    assert (edited.values("total"), edited.values("hits")) == ([21, 21], [1, 1])
+    assert len(compiled_code.entries()) == 3
+    assert call("clean", "--yes").code == 0
+    assert compiled_code.entries() == []
+
+
+def test_cache_is_in_a_private_folder():
+    parent = cache_folder().parent.stat()
+    assert (stat.filemode(parent.st_mode), parent.st_uid) == ("drwx------", os.getuid())
+
+
+def test_oldest_entries_give_way(monkeypatch):
+    monkeypatch.setattr(compiled_code, "MAX_BYTES", 25)
+    compiled_code.cache_folder().mkdir()
+    for age, name in enumerate(("new", "middle", "old")):
+        file = compiled_code.cache_folder() / name
+        file.write_bytes(bytes(10))
+        os.utime(file, (0, 100 - age))
+    compiled_code.trim_cache()
+    assert {file.name for file in compiled_code.entries()} == {"new", "middle"}
