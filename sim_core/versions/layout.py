@@ -71,6 +71,15 @@ class LayoutBuilder:
                 self.entries[path] = self._entry(path, Kind.TOOL if is_dispensable else Kind.LARGE)
                 self._is_full = True
 
+    def add_workspace(self, workspace: Path) -> None:
+        """Add a link to the workspace even before it exists, so that its creation changes no version."""
+        entry = self._entry(workspace, Kind.TOOL)
+        if (
+            workspace.parent in self.entries
+            and self.entries.get(workspace, entry).kind == Kind.TOOL
+        ):
+            self.entries[workspace] = entry
+
     def add_whole(self, top: Path) -> bool:
         """Add a path with all that is below it, if that fits. Return whether it does."""
         found: dict[Path, Entry] = {}

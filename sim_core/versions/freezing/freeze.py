@@ -122,6 +122,8 @@ def freeze(project: Project, mentions: Mentions) -> tuple[Version, dict[str, byt
     parents = {root / parent for name in files for parent in Path(name).parents}
     folders = {root} | listing.folders | parents
     present = {path for folder in folders for path in folder.iterdir() if path.name not in CACHES}
+    if project.workspace.parent in folders:
+        present.add(project.workspace)
     commit, is_dirty = commit_of(root, _names(required, root))
     version = Version(
         root=root,
@@ -167,6 +169,7 @@ def _layout(
     for folder in (root, start):
         if folder not in builder.entries:
             builder.add_folder(folder)
+    builder.add_workspace(project.workspace)
     if project.is_command:  # `find ../data` would take a link for the end of its search
         for path in sorted(named - builder.entries.keys()):
             if path.parent in start.parents and path.is_dir() and not root.is_relative_to(path):
