@@ -107,6 +107,7 @@ nav:
       - guides/metrics.md
       - guides/figures.md
       - guides/python.md
+      - guides/hydra.md
       - guides/edit.md
       - guides/troubleshooting.md
       - guides/speed.md

@@ -3,6 +3,7 @@
     outcomes      the outcomes over the strongest factor, or at each named point
     over_FACTOR   the same over another factor, if the first figure cannot show its effect
     over_time     the series that the outcomes come from, as single runs if they have no mean curve
+    over_time_2   the same for series along another axis, such as those that a model logs
     by_position   the same for returned lists without a clock, whose items need not be steps
 
 They have only the fields that a study can write, and `figures/tables` computes them like any other.
@@ -70,8 +71,7 @@ def descriptions_of(source: Source, layout: Layout, report: Report | None) -> It
     for described in islice(of_outcomes, MAX_FIGURES):
         n_shown += 1
         yield described
-    if n_shown < MAX_FIGURES:
-        yield from over_time
+    yield from islice(over_time, MAX_FIGURES - n_shown)
 
 
 def description_of(source: Source, layout: Layout, metric: str) -> Described | None:
@@ -193,11 +193,23 @@ def _over_time(source: Source, layout: Layout, outcomes: Sequence[str]) -> Itera
     names = [name for name in dict.fromkeys(behind) if name is not None]
     axes = axes_of(meanings)
     names = [name for name in names if name not in axes.values()]
-    if not names:
-        return
-    x = axes.get(names[0], STEP)
-    names = [name for name in names if axes.get(name, STEP) == x][:MAX_SERIES]
-    figure_name = OVER_TIME
+    by_axis: dict[str, list[str]] = {}
+    for name in names:
+        by_axis.setdefault(axes.get(name, STEP), []).append(name)
+    for place, (x, own) in enumerate(islice(by_axis.items(), MAX_FIGURES)):
+        figure_name = f"{OVER_TIME}_{place + 1}" if place else OVER_TIME
+        yield from _over_axis(figure_name, x, own[:MAX_SERIES], source, layout, outcomes)
+
+
+def _over_axis(
+    figure_name: str,
+    x: str,
+    names: Sequence[str],
+    source: Source,
+    layout: Layout,
+    outcomes: Sequence[str],
+) -> Iterator[Described]:
+    """Yield the time course of series that have the same axis."""
     titles = _titles_of_interventions(source)
     are_lists = (source.finished.horizon == 1).all()
     if are_lists and x == STEP and source.time.unit == STEP:  # its items may be places or agents

@@ -46,6 +46,8 @@ READ_AS_KNOWN = WELL_KNOWN.union(
     ("mesa_geo", "shapely", "rtree", "geopandas", "pyproj", "rasterio"),
 )
 """These keep no state of a run apart from what a snapshot holds."""
+TRACKERS = ("mlflow", "wandb", "tensorboard", "tensorboardX")
+"""Their state only says where values go, and a snapshot has the values."""
 OF_THE_PROCESS = ("sys", "os", "tempfile", "mimetypes", "logging", "warnings", "multiprocessing")
 """The public variables of these modules differ between processes."""
 PLAIN = frozenset((int, float, complex, str, bytes, bool, type(None), range))
@@ -143,7 +145,8 @@ def _is_known(package: str) -> bool:
 
 
 def _is_loaded_library(name: str) -> bool:
-    return name in sys.modules and name.isidentifier() and name != "__main__" and is_library(name)
+    is_loaded = name in sys.modules and name.isidentifier() and name != "__main__"
+    return is_loaded and name not in TRACKERS and is_library(name)
 
 
 def _imported_by(own: Collection[str]) -> set[str]:

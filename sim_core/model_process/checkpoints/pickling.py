@@ -159,6 +159,9 @@ class _Pickler(pickle.Pickler):
         self.latest = value
         self.addresses.add(id(value))
         idle_objects.expect_no_log_store(value)
+        if str(kind.__module__).partition(".")[0] == "wandb":  # a restored run would log unheard
+            remedy = "Call wandb.log(), and keep no run in an attribute."
+            raise Obstacle("an object of Weights & Biases", remedy, value)
         if is_own:
             self.held += [part for _, part in attributes_of(value)]
         if _is_plain(kind, is_own=is_own):

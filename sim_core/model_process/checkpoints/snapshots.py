@@ -361,7 +361,8 @@ def _loaded(file: IO[bytes]) -> Values:
 def _restore(stepper: Stepper, state: Values) -> None:
     written.restore(state["changes"])
     opened.written.update(state["written"])
-    VALUE_LOG.restore(state.get("logged", {}))
+    if "logged" in state:
+        VALUE_LOG.restore(state["logged"])
     vars(stepper).update(state[STEPPER])
     if "saved" in state:
         stepper.model.load(state["saved"])

@@ -33,6 +33,7 @@ def empty_log(folder: str) -> None:
     VALUE_LOG.folder = folder
     VALUE_LOG.is_used = False
     VALUE_LOG.recent.clear()
+    VALUE_LOG.next_steps.clear()
     if os.access(VALUE_LOG.folder, os.F_OK):
         import shutil
 

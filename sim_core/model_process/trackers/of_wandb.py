@@ -109,7 +109,6 @@ class WandbListener:
         self.run = run
         self.is_logging = False
         self._name = str(len(WANDB_RUNS))
-        self._step = 0
         self._real_log = run.log
         run.log = self._log
         summary = type(run.summary)
@@ -127,11 +126,10 @@ class WandbListener:
             self._real_log(data, step, commit, *rest, **more)
         finally:
             self.is_logging = False
-        VALUE_LOG.add("wandb", self._name, data, self._step if step is None else step)
-        if step is not None:
-            self._step = max(self._step, step)
-        if commit or (step is None and commit is None):
-            self._step += 1
+        present = VALUE_LOG.next_steps.get(self._name, 0)
+        VALUE_LOG.add("wandb", self._name, data, present if step is None else step)
+        ends_step = bool(commit) or (step is None and commit is None)
+        VALUE_LOG.next_steps[self._name] = max(present, step or 0) + ends_step
 
 
 def _on_summary(_summary: Any, d: Any = (), **values: Any) -> None:

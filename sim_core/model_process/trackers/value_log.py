@@ -30,6 +30,8 @@ class ValueLog:
         """Whether the model has called a tracker."""
         self.recent: dict[str, float] = {}
         """The last value of each name, since the reader of steps has emptied this."""
+        self.next_steps: dict[str, Any] = {}
+        """For each run of Weights & Biases, the step of a value that is logged without one."""
         self._descriptor: int | None = None
 
     def add(self, tracker: str, run: str, values: Mapping[Any, Any], step: Any = None) -> None:
@@ -69,18 +71,25 @@ class ValueLog:
             os.close(self._descriptor)
             self._descriptor = None
 
-    def saved(self) -> dict[str, str]:
-        """Return the files of the folder by their relative paths, for a checkpoint."""
-        files = (path for path in Path(self.folder).rglob("*") if path.is_file())
-        return {str(path.relative_to(self.folder)): path.read_text("utf-8") for path in files}
+    def saved(self) -> dict[str, Any]:
+        """Return the files of the folder and the counters of steps, for a checkpoint."""
+        files = {
+            str(path.relative_to(self.folder)): None if path.is_dir() else path.read_text("utf-8")
+            for path in Path(self.folder).rglob("*")
+        }
+        return {"files": files, "next_steps": self.next_steps}
 
-    def restore(self, saved: Mapping[str, str]) -> None:
+    def restore(self, saved: Mapping[str, Any]) -> None:
         """Go on with what `saved` has returned."""
         self.close()
-        for name, text in saved.items():
+        self.next_steps.update(saved["next_steps"])
+        for name, text in saved["files"].items():
             path = Path(self.folder, name)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text, "utf-8")
+            if text is None:  # MLflow's store needs its empty folders
+                path.mkdir(parents=True, exist_ok=True)
+            else:
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_text(text, "utf-8")
 
 
 VALUE_LOG = ValueLog()

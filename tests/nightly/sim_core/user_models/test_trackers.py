@@ -47,6 +47,18 @@ STEPPED = """
             if self.days % 2:
                 mlflow.log_metric("size", self.seed * self.days, step=self.days, run_id=self.run_id)
 """
+STEPPED_WITH_WANDB = """
+    import wandb
+
+    class Town:
+        def __init__(self, seed=0):
+            self.days = seed
+            wandb.init()
+
+        def step(self):
+            self.days += 1
+            wandb.log({"size": self.days})
+"""
 WITH_WANDB = """
     import wandb
 
@@ -120,6 +132,16 @@ def test_stepped_model_keeps_its_log_through_a_checkpoint():
     assert dict(zip(second["step"], second["size"], strict=True)) == {day: 2 * day for day in odd}
     logged = results.table("logged").query("replicate == 0")
     assert list(logged["value"]) == [1901, *odd]
+
+
+def test_wandb_goes_on_counting_its_steps_after_a_checkpoint(monkeypatch):
+    monkeypatch.setenv("WANDB_MODE", "disabled")
+    write({"m.py": STEPPED_WITH_WANDB})
+    settings = "--model", "m.py:Town", SEEDS, "checkpoint.every=5"
+    ran(*settings, "simulation.steps=10")
+    done = ran(*settings, "simulation.steps=14", name="e")
+    assert [each["resumed_from_step"] for each in done.runs] == [10, 10]
+    assert list(load("e").table("logged").query("replicate == 0")["at_step"]) == list(range(14))
 
 
 def test_dry_run_does_not_reach_the_server_of_wandb(monkeypatch):
