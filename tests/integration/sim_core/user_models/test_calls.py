@@ -269,7 +269,7 @@ def test_each_run_has_its_own_files_until_its_experiment_is_deleted(tmp_path, mo
     export_experiment(workspace, done.name, tmp_path / "export", Console(quiet=True))
     for n, run_id in enumerate(done.runs["run_id"]):
         assert done.files(run_id)["written/result.json"].read_text() == f'{{"beds": {n}}}\n'
-        assert (tmp_path / "project" / f"only-{n}.txt").read_text() == f"{n}\n"
+        assert (done.folder / "files" / f"b{n}" / "0" / f"only-{n}.txt").read_text() == f"{n}\n"
         assert (tmp_path / "export" / "run_files" / run_id / "printed.txt").read_text() == "bye\n"
     delete_named(workspace, done.name, Console(quiet=True))
     assert not list((workspace / "run_files").iterdir())
