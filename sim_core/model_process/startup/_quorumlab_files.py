@@ -83,7 +83,6 @@ FOREIGN = (
         os.path.normpath(os.path.expanduser(f"~/{name}matplotlib"))
         for name in (".cache/", ".config/", ".")
     ),
-    *filter(None, [os.environ.get(COMPILED)]),
     "\\\\.\\",  # a device of Windows
 )
 """Beginnings of paths that are not the user's: code without a file, Python, quorumlab, and caches."""
@@ -118,6 +117,7 @@ class Watch:
         self._noted: set[tuple[str, str]] = set()
         self._marks = ""
         """The folder in which runs say which shared files they write."""
+        self._compiled = ""
         self._has_numba_cache = False
 
     @property
@@ -130,6 +130,8 @@ class Watch:
         top = self.top
         if self._marks and path.startswith(self._marks):
             return False
+        if self._compiled and path.startswith(self._compiled):
+            return False
         if top and path.startswith(f"{top}{os.sep}{numba_cache.FOLDER}"):
             return False
         return path != self.journal and (_is_own(path) or (top != "" and path.startswith(top)))
@@ -137,6 +139,7 @@ class Watch:
     def install(self) -> None:
         """Start watching. Python cannot remove an audit hook, so this lasts as long as the process."""
         self._marks = os.path.dirname(os.environ.get(writers.WRITER, ""))
+        self._compiled = os.environ.get(COMPILED, "")
         sys.addaudithook(self._audit)
         beyond.VariableWatch(self.note, _is_own).install()
         for name in ("stat", "lstat", "access", "readlink"):
