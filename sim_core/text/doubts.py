@@ -45,6 +45,7 @@ ABOUT_READING = frozenset(
     (
         *("collected-otherwise", "from-variables", "incomplete-sum", "kept-as-text", "last-value"),
         *("metrics-draw", "not-mentioned", "outcome-unseen", "reporters-failed", "total-skipped"),
+        "logged-in-passes",
     )
 )
 """The codes of how a model or a table was read."""
