@@ -39,14 +39,14 @@ STAND_INS = dict[Any, Any]()
 
 def listen_to_mlflow(mlflow: Any) -> None:
     """Note the metrics of all clients, and replace the stores that they must not use."""
-    from mlflow.tracking._model_registry.registry import ModelRegistryStoreRegistry
-    from mlflow.tracking._tracking_service.registry import TrackingStoreRegistry
-    from mlflow.tracking.context import registry as context
 
+    tracking = _part_of_mlflow("tracking._tracking_service.registry").TrackingStoreRegistry
+    models = _part_of_mlflow("tracking._model_registry.registry").ModelRegistryStoreRegistry
+    context = _part_of_mlflow("tracking.context.registry")
     before_call(mlflow.tracking.MlflowClient, "log_metric", _on_metric)
     before_call(mlflow.tracking.MlflowClient, "log_batch", _on_batch)
-    _replace_stores(TrackingStoreRegistry, _stand_in_class())
-    _replace_stores(ModelRegistryStoreRegistry, _new_registry)
+    _replace_stores(tracking, _stand_in_class())
+    _replace_stores(models, _new_registry)
     _shorten_log_metric(mlflow)
     for name in IMPORTED_BY_FIRST_CALL:
         with contextlib.suppress(ImportError):  # MLflow does without it too
@@ -55,7 +55,7 @@ def listen_to_mlflow(mlflow: Any) -> None:
 
     def tags_of_run(tags: Any = None, *arguments: Any, **keywords: Any) -> Any:
         """Leave out tags such as the commit for the stand-in, since MLflow starts Git for them."""
-        if TrackingStoreRegistry in STAND_INS:
+        if tracking in STAND_INS:
             return dict(tags or {})
         return resolve_tags(tags, *arguments, **keywords)
 
@@ -67,6 +67,10 @@ def end_mlflow(mlflow: Any) -> None:
     while mlflow.active_run():
         mlflow.end_run()
     STAND_INS.clear()
+
+
+def _part_of_mlflow(name: str) -> Any:
+    return importlib.import_module(f"mlflow.{name}")
 
 
 def _on_metric(
@@ -126,12 +130,11 @@ def _path_of_store(uri: str) -> str | None:
     """Return the file or folder of a store, or None if it is on a server."""
     from urllib.parse import unquote
 
-    from mlflow.utils.file_utils import local_file_uri_to_path
-    from mlflow.utils.uri import is_local_uri
-
     if uri.startswith("sqlite:///"):
         return unquote(uri.removeprefix("sqlite:///"))
-    return str(local_file_uri_to_path(uri)) if is_local_uri(uri) else None
+    if not _part_of_mlflow("utils.uri").is_local_uri(uri):
+        return None
+    return str(_part_of_mlflow("utils.file_utils").local_file_uri_to_path(uri))
 
 
 def _is_in_private_copy(uri: str) -> bool:
@@ -158,16 +161,17 @@ def _with_file_stores_allowed(new_store: Callable[[str], Any], uri: str) -> Any:
 
 
 def _new_registry(_uri: str) -> Any:
-    from mlflow.store.model_registry.file_store import FileStore
 
-    return FileStore(str(Path(VALUE_LOG.folder, "mlflow")))
+    return _part_of_mlflow("store.model_registry.file_store").FileStore(
+        str(Path(VALUE_LOG.folder, "mlflow"))
+    )
 
 
 def _stand_in_class() -> Any:
-    from mlflow.exceptions import MlflowException
-    from mlflow.store.tracking.file_store import FileStore
 
-    class StandIn(FileStore):  # type: ignore[misc]
+    file_store: Any = _part_of_mlflow("store.tracking.file_store").FileStore
+
+    class StandIn(file_store):  # type: ignore[misc]
         def __init__(self, uri: str) -> None:
             self._uri = uri
             self._files = Path(ARTIFACTS_FOLDER).absolute()
@@ -209,9 +213,9 @@ def _stand_in_class() -> Any:
                 super().log_batch(run_id, [], params, tags)
 
         def get_metric_history(self, run_id: str, metric_key: str, *_: Any, **__: Any) -> Any:
-            from mlflow.store.entities.paged_list import PagedList
 
-            return PagedList(self._histories.get(run_id, {}).get(metric_key, []), None)
+            history = self._histories.get(run_id, {}).get(metric_key, [])
+            return _part_of_mlflow("store.entities.paged_list").PagedList(history, None)
 
         def _get_all_metrics(self, run_info: Any) -> list[Any]:
             return [each[-1] for each in self._histories.get(run_info.run_id, {}).values()]
@@ -220,7 +224,7 @@ def _stand_in_class() -> Any:
             """Refuse where the real store could give another answer."""
             path = _path_of_store(self._uri)
             if path is None or Path(path).exists():
-                raise MlflowException(HIDDEN_RUNS.format(path or "a server"))
+                raise RuntimeError(HIDDEN_RUNS.format(path or "a server"))
             return super().search_runs(*arguments, **keywords)
 
     return StandIn

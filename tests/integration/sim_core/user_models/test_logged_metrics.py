@@ -27,7 +27,10 @@ WITH_MLFLOW = """
             mlflow.log_metrics({"eval/return": seed * step}, step=step)
         for value in (3, 2, 1):
             mlflow.MlflowClient().log_metric(mlflow.active_run().info.run_id, "unstepped", value)
-        mlflow.log_metric("accuracy", seed / 4)
+        own = mlflow.active_run().info.run_id
+        assert len(mlflow.MlflowClient().get_metric_history(own, "loss")) == 5
+        mlflow.MlflowClient().create_registered_model("ours")
+        mlflow.log_metric("accuracy", seed / 4 * mlflow.get_run(own).data.metrics["unstepped"])
         mlflow.log_text(f"seed {seed}", "note.txt")
 """
 WITH_OTHERS = """
