@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from ..generators import is_loaded
 from ..hooks import when_imported
 from ..libraries import copy
 from ..startup._quorumlab_files import COMPILED
@@ -26,8 +27,10 @@ def watch_numba() -> None:
 
 
 def _install(numba: Any) -> None:
+    if COMPILED not in os.environ or not is_loaded("numba"):  # the user's file may have that name
+        return
     major, minor = numba.version_info.short
-    if COMPILED in os.environ and major == 0 and minor in KNOWN_VERSIONS:
+    if major == 0 and minor in KNOWN_VERSIONS:
         from .numba_cache import install
 
         install(Path(os.environ[COMPILED]))

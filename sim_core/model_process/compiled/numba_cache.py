@@ -5,8 +5,8 @@ need no lock, and a kill leaves no damage. This replaces `cache=True` in the use
 ask for Numba's cache keep it.
 
 Loading an entry leaves the process as compiling would. Compiling a function also compiles those that it
-calls, with the values of that moment. So an entry lists these calls, and they are loaded with it.
-A function that was compiled before one of its values changed keeps the old value. Its callers then get no key.
+calls, with the values of that moment and with its own options. So an entry lists these calls, and they are
+loaded with it. A function that is compiled already stays as it is, so its keys enter those of its callers.
 
 All this needs private interfaces, so it is installed only for `KNOWN_VERSIONS` of Numba.
 """
@@ -19,36 +19,52 @@ import itertools
 import os
 import pickle  # noqa: TID251
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from llvmlite.binding import address_of_symbol
 from numba.core import bytecode, compiler, serialize, sigutils
-from numba.core.caching import NullCache
+from numba.core.caching import Cache, NullCache
 from numba.core.compiler_lock import global_compiler_lock
 from numba.core.registry import CPUDispatcher, cpu_target
+from numba.core.targetconfig import ConfigStack
 
 from ..protocol import is_own_file
-from .numba_key import EXTENSIONS, Key, Unhashable, is_of_numba
+from .numba_key import EXTENSIONS, Key, Unhashable, is_of_numba, is_of_typed_container
 
-Call = tuple[Any, tuple[Any, ...]]
-"""A dispatcher, and the types of its arguments."""
+Call = tuple[Any, tuple[Any, ...], Any]
+"""A dispatcher, the types of its arguments, and the options of its caller."""
 
 
 def install(folder: Path) -> None:
     """Let each function that Numba compiles for the CPU use the cache in a folder."""
-    cache = MachineCode(folder)
-    original = CPUDispatcher.compile
-
-    def compile_or_load(dispatcher: Any, signature: Any) -> Any:
-        with global_compiler_lock:
-            return cache.compile(original, dispatcher, signature)
-
-    CPUDispatcher.compile = compile_or_load
+    _replace(CPUDispatcher, "compile", MachineCode(folder).compile)
+    _replace(CPUDispatcher, "parallel_diagnostics", _diagnostics_unless_loaded)
+    _replace(Cache, "load_overload", _load_unless_own)
     _make_symbols_unique()
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(after_in_child=_make_symbols_unique)
+
+
+def _replace(owner: type, name: str, replacement: Callable[..., Any]) -> None:
+    """Replace a method by a function that gets the original as its first argument."""
+    original = getattr(owner, name)
+    setattr(owner, name, lambda *given, **named: replacement(original, *given, **named))
+
+
+def _load_unless_own(original: Any, cache: Any, *arguments: Any) -> Any:
+    """Keep the user's `vectorize(cache=True)` and its like from Numba's own key."""
+    return None if is_own_file(cache._py_func.__code__.co_filename) else original(cache, *arguments)
+
+
+def _diagnostics_unless_loaded(original: Any, dispatcher: Any, *given: Any, **named: Any) -> None:
+    if any(result.metadata is None for result in dispatcher.overloads.values()):
+        print("Another run has compiled this function, and has the diagnostics.")
+    else:
+        original(dispatcher, *given, **named)
 
 
 def load_implementations() -> None:
@@ -74,54 +90,58 @@ class MachineCode:
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
-        self._compiled_with: WeakKeyDictionary[Any, set[str | None]] = WeakKeyDictionary()
-        """The hashes that each dispatcher had when it compiled. None stands for an unknown one."""
+        self._names: WeakKeyDictionary[Any, dict[Any, str]] = WeakKeyDictionary()
+        """The key with which each dispatcher has compiled each signature."""
         self._open: list[list[Call]] = []
         """The calls of each function that is being compiled."""
 
+    @global_compiler_lock  # type: ignore[untyped-decorator]
     def compile(self, original: Any, dispatcher: Any, signature: Any) -> Any:
         """Call Numba's `compile`, with an entry in place of the dispatcher's cache."""
         function = dispatcher.py_func
         arguments, result = sigutils.normalize_signature(signature)
         arguments = tuple(arguments)
-        for calls in self._open:
-            calls.append((dispatcher, arguments))
-        if arguments in dispatcher.overloads or is_of_numba(function):
+        is_internal = is_of_numba(function) and not is_of_typed_container(function)
+        if is_internal or arguments in dispatcher.overloads:
             return original(dispatcher, signature)
+        for calls in self._open:
+            calls.append((dispatcher, arguments, ConfigStack.top_or_none()))
         usual = dispatcher._cache
         entry = self._entry(dispatcher, arguments, result)
         if isinstance(usual, NullCache) or is_own_file(function.__code__.co_filename):
             dispatcher._cache = entry or NullCache()
         self._open.append(entry.calls if entry else [])
         try:
-            return original(dispatcher, signature)
+            compiled = original(dispatcher, signature)
         finally:
             self._open.pop()
             dispatcher._cache = usual
+        self._names.setdefault(dispatcher, {})[arguments] = entry.file.name if entry else ""
+        return compiled
 
     def _entry(self, dispatcher: Any, arguments: tuple[Any, ...], result: Any) -> Entry | None:
         load_implementations()
-        hashes = self._compiled_with.setdefault(dispatcher, set())
         try:
             key = Key(dispatcher)
-            callees = {each: now for each, now in key.hashes.items() if each is not dispatcher}
-            if any(self._compiled_with.get(each, {now}) != {now} for each, now in callees.items()):
-                raise Unhashable
-        except Unhashable:
-            hashes.add(None)
-            return None
-        hashes.add(key.hashes[dispatcher])
-        try:
-            return Entry(self._folder / key.for_signature((arguments, result)), key)
+            linked = [self._names_of(each) for each in key.hashes if each is not dispatcher]
+            return Entry(self._folder / key.name(arguments, result, linked), key)
         except Unhashable:
             return None
+
+    def _names_of(self, dispatcher: Any) -> list[str]:
+        """Return the keys of what a dispatcher has compiled so far."""
+        known = self._names.get(dispatcher, {})
+        names = sorted(known.get(arguments, "") for arguments in dispatcher.overloads)
+        if "" in names:
+            raise Unhashable
+        return names
 
 
 class Entry:
     """The machine code of one function for one signature. Numba calls it as the function's cache."""
 
     def __init__(self, file: Path, key: Key) -> None:
-        self._file = file
+        self.file = file
         self._key = key
         self._callees = list(key.hashes)[:-1]
         self.calls: list[Call] = []
@@ -129,14 +149,18 @@ class Entry:
     def load_overload(self, _: Any, context: Any) -> Any:
         """Return the stored result of the compiler, or None."""
         try:
-            content = self._file.read_bytes()
+            content = self.file.read_bytes()
         except FileNotFoundError:
             return None
-        calls, payload = pickle.loads(content)  # noqa: S301 - only this user can write to the folder
-        for number, arguments in calls:
-            callee = self._callees[number]
-            if arguments not in callee.overloads:
-                callee.compile(arguments)
+        preparations, symbols, calls, payload = pickle.loads(content)  # noqa: S301 - the folder is private
+        for prepare in preparations:
+            prepare()
+        if not all(map(address_of_symbol, symbols)):  # only compiling makes them known
+            return None
+        for number, arguments, options in calls:
+            if arguments not in self._callees[number].overloads:
+                with ConfigStack().enter(options):
+                    self._callees[number].compile(arguments)
         return compiler.CompileResult._rebuild(context, *payload)
 
     def save_overload(self, _: Any, result: Any) -> None:
@@ -144,19 +168,30 @@ class Entry:
         if result.objectmode or result.lifted or result.library.has_dynamic_globals:
             return
         calls = [
-            (self._callees.index(callee), arguments)
-            for callee, arguments in dict.fromkeys(self.calls)
+            (self._callees.index(callee), arguments, options)
+            for callee, arguments, options in self.calls
             if callee in self._callees and arguments in callee.overloads
         ]
-        try:
-            self._key.for_signature([result.signature.return_type, *(each for _, each in calls)])
-        except Unhashable:  # another process would not find these types
+        signature = result.signature
+        if not self._are_portable([signature.return_type, signature.args, *(c[1] for c in calls)]):
             return
-        unfinished = self._file.with_suffix(f".{os.getpid()}")
+        functions = result.library._final_module.functions
+        declared = (function.name for function in functions if function.is_declaration)
+        symbols = list(filter(address_of_symbol, declared))
+        content = serialize.dumps((result.reload_init or (), symbols, calls, result._reduce()))
+        unfinished = self.file.with_suffix(f".{os.getpid()}")
         with suppress(OSError):  # the folder is full or was removed, so the next run compiles too
-            self._file.parent.mkdir(mode=0o700, exist_ok=True)
+            self.file.parent.mkdir(mode=0o700, exist_ok=True)
             with unfinished.open("wb") as file:
-                file.write(serialize.dumps((calls, result._reduce())))
+                file.write(content)
                 file.flush()
                 os.fsync(file.fileno())
-            unfinished.replace(self._file)
+            unfinished.replace(self.file)
+
+    def _are_portable(self, types: list[Any]) -> bool:
+        """Return whether another process gets equal types. That of a default value NaN is not."""
+        try:
+            self._key.name(types)
+        except Unhashable:
+            return False
+        return bool(pickle.loads(serialize.dumps(types)) == types)  # noqa: S301

@@ -30,6 +30,7 @@ import numba
 import numpy as np
 from numba.core import compiler, imputils, types
 from numba.core.registry import CPUDispatcher, cpu_target
+from numba.core.targetconfig import ConfigStack
 from numba.core.typing import templates
 
 from ..protocol import is_own_file
@@ -41,13 +42,15 @@ TYPES_WITH_KEYS = (
     *(types.Number, types.Boolean, types.NoneType, types.UnicodeType, types.Optional),
     *(types.Array, types.Record, types.BaseTuple, types.List, types.ListType, types.DictType),
     *(types.NPDatetime, types.NPTimedelta, types.NumPyRandomGeneratorType),
-    *(types.DType, types.NumberClass, types.EnumMember),
+    *(types.DType, types.NumberClass, types.TypeRef, types.EnumMember),
 )
 """Numba's types that their attribute `key` describes completely."""
 OF_CODE = (
     *("co_code", "co_consts", "co_names", "co_varnames", "co_freevars", "co_cellvars", "co_flags"),
     *("co_argcount", "co_kwonlyargcount", "co_firstlineno", "co_linetable", "co_exceptiontable"),
 )
+IMPLEMENTED = ("numba", "numpy", "random", "heapq")
+"""The packages whose Python functions Numba replaces by its own."""
 OF_EXTENSIONS = ("_overload_func", "_definition_func", "key", "generic")
 """The attributes of a typing template that hold the functions which define it."""
 
@@ -70,12 +73,13 @@ class Key:
         self._callers: list[Any] = []
         self._own = self._of_dispatcher(dispatcher)
 
-    def for_signature(self, signature: Any) -> str:
-        """Return the name of the machine code for some types of arguments, on this machine.
+    def name(self, *details: Any) -> str:
+        """Return the name of the machine code on this machine. `details` are types and strings.
 
         Raises:
             Unhashable: one of the types is unknown, or the user's code extends Numba.
         """
+        numba.config.reload_config()  # as the compiler will
         settings = sorted(
             (name, repr(value))
             for name, value in vars(numba.config).items()
@@ -83,8 +87,10 @@ class Key:
         )
         machine = cpu_target.target_context.codegen().magic_tuple()
         versions = sys.version, numba.__version__, np.__version__
-        extensions = EXTENSIONS.stamps()
-        return _hash([self._own, self._parts(signature), settings, machine, versions, extensions])
+        caller = ConfigStack.top_or_none()  # whose options, such as `fastmath`, are inherited
+        inherited = None if caller is None else caller.get_mangle_string()
+        surroundings = settings, machine, versions, inherited, EXTENSIONS.stamps()
+        return _hash([self._own, self._parts(details), surroundings])
 
     def _of_dispatcher(self, dispatcher: Any) -> str:
         if dispatcher in self.hashes:
@@ -95,12 +101,14 @@ class Key:
         is_importable = getattr(module, "__dict__", None) is function.__globals__
         if dispatcher in self._callers or not (is_usual and is_importable):
             raise Unhashable
+        if is_of_numba(function) and not is_of_typed_container(function):
+            raise Unhashable
         self._callers.append(dispatcher)
         parts = (
             (function.__module__, function.__qualname__, function.__code__),
             (function.__defaults__, function.__kwdefaults__),
             (dispatcher.targetoptions, dispatcher.locals),
-            list(_frozen_values(function, function.__code__)),
+            [] if is_of_numba(function) else list(_frozen_values(function, function.__code__)),
         )
         self.hashes[dispatcher] = _hash(self._parts(parts))
         self._callers.pop()
@@ -146,6 +154,10 @@ def _contents_of(value: Any) -> list[Any]:
 
 def _contents_of_type(value: Any) -> list[Any]:
     if isinstance(value, types.Omitted):
+        try:
+            hash(value.value)
+        except TypeError:  # Numba then tells such types apart by the address of the default
+            raise Unhashable from None
         return [value.value]
     if isinstance(value, (types.IntegerLiteral, types.BooleanLiteral, types.StringLiteral)):
         return [value.literal_value]
@@ -184,7 +196,10 @@ def _name_of_function(function: Any) -> str:
     is_known = callable(function) and cpu_target.typing_context._get_global_type(function)
     if not is_known or "<" in name or type(function).__module__.startswith("numba."):
         raise Unhashable
-    return f"{getattr(function, '__module__', None)}.{name}"
+    module = str(getattr(function, "__module__", None))
+    if isinstance(function, FunctionType) and module.partition(".")[0] not in IMPLEMENTED:
+        raise Unhashable  # a library has registered it, and Numba freezes its globals
+    return f"{module}.{name}"
 
 
 def _of_array(array: Any) -> list[str]:
@@ -280,6 +295,14 @@ EXTENSIONS = Extensions()
 def is_of_numba(function: Any) -> bool:
     """Return whether a function belongs to Numba itself."""
     return str(function.__module__).partition(".")[0] == "numba"
+
+
+def is_of_typed_container(function: Any) -> bool:
+    """Return whether Python calls a function to use a `typed.List` or `typed.Dict`. It has no variables."""
+    return (
+        str(function.__module__).startswith("numba.typed.typed")
+        and "<" not in function.__qualname__
+    )
 
 
 def _hash(parts: object) -> str:

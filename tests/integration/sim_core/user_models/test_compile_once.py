@@ -138,6 +138,66 @@ def run(first="outer", seed=0):
     assert done.values("inner") == done.values("outer") == [1, 1, 1, 1, 2, 2]
 
 
+def test_function_inherits_the_options_of_its_first_caller():
+    code = """
+@njit
+def inverse(x):
+    return 1.0 / x
+
+def run(model="numpy", seed=0):
+    caller = njit(lambda x: inverse(x), error_model=model)
+    caller(1.0)
+    try:
+        return {"is_infinite": inverse(0.0) == math.inf}
+    except ZeroDivisionError:
+        return {"is_infinite": False}
+"""
+    assert sweep(code, "parameters.model=numpy,python").values("is_infinite") == [1, 1, 0, 0]
+
+
+def test_vectorized_function_does_not_use_numbas_own_key():
+    code = """
+@numba.vectorize(cache=True)
+def scaled(x):
+    return RATE * x
+
+def run(rate=1, seed=0):
+    global RATE
+    RATE = rate
+    return {"y": scaled(10)}
+"""
+    done = sweep(code, "parameters.rate=2,3", "experiment.replicates=1")
+    assert done.values("y") == [20, 30]
+
+
+@pytest.mark.nightly
+def test_stored_helper_works_in_a_newly_compiled_caller():
+    code = """
+@njit
+def helper(x, missing=np.nan):
+    return x
+
+@njit
+def thread():
+    return numba.get_thread_id()
+
+@njit(parallel=True)
+def total(n):
+    result = 0
+    for i in numba.prange(n):
+        result += helper(RATE) + 0 * thread()
+    return result
+
+def run(rate=1, seed=0):
+    global RATE
+    RATE = rate
+    items = numba.typed.List([total(10)])
+    total.parallel_diagnostics()
+    return {"y": items[0]}
+"""
+    assert sweep(code, "parameters.rate=2,3").values("y") == [20, 20, 30, 30]
+
+
 def test_closures_from_different_runs_stay_apart_in_one_run():
     code = """
 def closure(rate):
