@@ -39,7 +39,6 @@ STAND_INS = dict[Any, Any]()
 
 def listen_to_mlflow(mlflow: Any) -> None:
     """Note the metrics of all clients, and replace the stores that they must not use."""
-
     tracking = _part_of_mlflow("tracking._tracking_service.registry").TrackingStoreRegistry
     models = _part_of_mlflow("tracking._model_registry.registry").ModelRegistryStoreRegistry
     context = _part_of_mlflow("tracking.context.registry")
