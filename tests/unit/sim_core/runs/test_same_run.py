@@ -7,7 +7,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from quorumlab.sim_core.model_interface.outputs import Output, Outputs
+from quorumlab.sim_core.model_interface.outputs import Output
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.runs.same_run import Part, RunContent, Tolerance, compare_contents
 
@@ -134,10 +134,9 @@ def test_table_whose_cells_are_not_at_hand_is_different():
     assert answer(with_table(x=[0.3]), RunContent(tables={"t": "another hash"})) == OTHER
 
 
-def test_written_files_are_compared_by_content_and_folders_are_not():
-    def run(sha256, folder):
-        entries = Output(folder, "folder"), Output("log.txt", "file", sha256=sha256)
-        return RunContent.of_progress(Progress({}, outputs=Outputs("", "", entries)))
+def test_written_files_are_compared_by_content():
+    def run(sha256):
+        return RunContent.of_progress(Progress({}, outputs=(Output("log.txt", sha256=sha256),)))
 
-    assert compare_contents(run("a", "x"), run("a", "y")).compared == [(Part.FILE, "log.txt")]
-    assert [answer(run("a", "x"), run(each, "y")) for each in "ab"] == [SAME, OTHER]
+    assert compare_contents(run("a"), run("a")).compared == [(Part.FILE, "log.txt")]
+    assert [answer(run("a"), run(each)) for each in "ab"] == [SAME, OTHER]
