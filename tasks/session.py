@@ -28,9 +28,9 @@ from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders import temporary
+from quorumlab.sim_core.system.folders.compiled_code import trim_cache
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.system.log import BothLoggers
-from quorumlab.sim_core.user_models.process.compiled_code import trim_cache
 from quorumlab.sim_core.versions.private_copy import copies
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry

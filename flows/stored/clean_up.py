@@ -49,10 +49,9 @@ from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.files.run_files import RunFiles, stored_files
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.ledger import RetentionConfig
-from quorumlab.sim_core.system.folders import temporary
+from quorumlab.sim_core.system.folders import compiled_code, temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.sim_core.user_models.process import compiled_code
 from quorumlab.sim_core.versions.private_copy.copies import abandoned, remove_abandoned
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.history.deleted_files import remove_files

@@ -2,7 +2,7 @@
 
 Each run begins before the model's first call, so it would compile the model's functions again.
 `numba_cache.py` stores the machine code, under the key that `numba_key.py` computes. JAX has a safe
-cache of its own, and only needs variables (`user_models/process/compiled_code.py`).
+cache of its own, and only needs variables (`system/folders/compiled_code.py`).
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ quorumlab keeps: the ledger, checkpoints, and a folder of results for each exper
     one host at a time in a SQLite workspace            host_lock
     tell a workspace from its copies                    workspace_identity
     caches, also for a user without a home              user_folders, database_templates
+    machine code that the runs of a model share         compiled_code
 
 For example, `write_whole(folder / "runs.csv", text)` writes a hidden file beside the target, and
 renames it.

@@ -37,7 +37,9 @@ from quorumlab.sim_core.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.model_process.messages import Description, Request, Response
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.model_process.protocol import HEAD_START
+from quorumlab.sim_core.model_process.startup._quorumlab_files import COMPILED
 from quorumlab.sim_core.model_process.startup._quorumlab_writers import WRITER
+from quorumlab.sim_core.system.folders import compiled_code
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.paths import as_local, is_path, relative_name
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
@@ -46,7 +48,6 @@ from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.edits.editing import EditedFiles, is_from_before_stamps
 from quorumlab.sim_core.user_models.parameters.given import Call, call_of
 from quorumlab.sim_core.user_models.parameters.signatures import signature_of
-from quorumlab.sim_core.user_models.process.compiled_code import cache_variables
 from quorumlab.sim_core.user_models.process.control.handle import ModelProcess
 from quorumlab.sim_core.user_models.process.control.shared_libraries import (
     ACCEPTED,
@@ -91,7 +92,8 @@ class LoadedModel:
         self.program = settings.program
         self.key = key_of(settings)
         self.gpus = settings.resources.gpus
-        self._cache_variables = cache_variables()
+        self._cache_variables = compiled_code.variables_of_jax()
+        self._cache_variables[COMPILED] = str(compiled_code.cache_folder())
         self._job = settings.hydra.job
         self._is_of_earlier_release = bool(settings.frozen) and not has_current_stamp(
             vars(settings)

@@ -5,8 +5,8 @@ import stat
 
 import pytest
 
-from quorumlab.sim_core.user_models.process import compiled_code
-from quorumlab.sim_core.user_models.process.compiled_code import cache_folder
+from quorumlab.sim_core.system.folders import compiled_code
+from quorumlab.sim_core.system.folders.compiled_code import cache_folder
 from tests.support.commands.inline import call
 from tests.support.commands.projects import ran, write
 

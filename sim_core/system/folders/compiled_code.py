@@ -11,7 +11,6 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from quorumlab.sim_core.model_process.startup._quorumlab_files import COMPILED
 from quorumlab.sim_core.system.folders.user_folders import private_folder
 
 MAX_BYTES = 500 * 10**6
@@ -24,11 +23,11 @@ def cache_folder() -> Path:
     return private_folder().resolve() / "quorumlab-compiled"
 
 
-def cache_variables() -> dict[str, str]:
-    """Return the variables that give a model's process the cache. JAX's stay as the user has set them."""
-    folder = str(cache_folder())
-    for_jax = {JAX_FOLDER: folder, JAX_SECONDS: "0.05"}
-    return {COMPILED: folder} | ({} if JAX_FOLDER in os.environ else for_jax)
+def variables_of_jax() -> dict[str, str]:
+    """Return the variables that give JAX this cache, unless the user has given it one."""
+    return (
+        {} if JAX_FOLDER in os.environ else {JAX_FOLDER: str(cache_folder()), JAX_SECONDS: "0.05"}
+    )
 
 
 def entries() -> list[Path]:
