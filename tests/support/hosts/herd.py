@@ -69,6 +69,7 @@ class Herd:
                 for _ in range(self._n_steps):
                     model.step()
                 assert row["weight"] == model.weight
-                assert (self._project / model.file.name).read_text() == model.file.read_text()
+                (written,) = (done.folder / "files").rglob(model.file.name)
+                assert written.read_text() == model.file.read_text()
                 files.append(model.file.name)
         return files

@@ -98,6 +98,11 @@ def content(folder: Path) -> dict[str, Any]:
     return {str(path): path.read_bytes() for path in files} | {"ledger": rows}
 
 
+@pytest.fixture(autouse=True)
+def _no_compiled_code(monkeypatch):
+    monkeypatch.setattr("quorumlab.sim_core.system.folders.compiled_code.entries", list)
+
+
 def leave_files(folder: Path) -> list[Path]:
     """Write the files that killed processes leave behind."""
     left = [
