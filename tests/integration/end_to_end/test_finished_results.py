@@ -7,7 +7,6 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing
-from pathlib import Path
 from unittest.mock import patch
 
 import pytest
@@ -15,7 +14,7 @@ import pytest
 import quorumlab
 from quorumlab import UserError
 from tests.support.commands.inline import call
-from tests.support.commands.projects import SETTINGS, attempt, command, ran, write
+from tests.support.commands.projects import SETTINGS, attempt, command, ran, write, written
 
 MODEL = """
 import random
@@ -203,7 +202,7 @@ def test_extension_after_a_failed_one_appends_each_row_once():
     (head,), (key,) = (quorumlab.load("first").runs[c] for c in ("ledger_head", "run_id"))
     assert f"head {head[:12]}, the record has {head[:12]}" in call("replay", key).out
     assert call("resume", "first", "simulation.steps=8").code == 0
-    assert Path("log.csv").read_text().split() == list("12345678")
+    assert written("log.csv", "first")[0].split() == list("12345678")
 
 
 @pytest.mark.nightly

@@ -42,7 +42,8 @@ CORE = {
         ledger ledger.checks ledger.database ledger.database.migrations
         ledger.earlier ledger.stored_runs ledger.upkeep methods methods.sweep model_interface
         model_process model_process.kinds model_process.reading model_process.startup
-        model_process.system results results.means results.outcomes results.records results.series
+        model_process.system model_process.trackers
+        results results.means results.outcomes results.records results.series
         results.tables results.views
         runs runs.files runs.planning runs.points runs.records runs.steps runs.worker settings
         settings.metrics system system.folders system.machine text user_models user_models.binding

@@ -121,8 +121,9 @@ def _of_names(case: Case) -> Iterator[Difference]:
     """Default outcomes, such as `mean(x)` or `length<12`, are chosen for each experiment, so they may differ."""
     tables = (quorumlab.load(name).runs for name in ("few", "all"))
     few, every = ({column for column in table if not {*"(<"} & {*column}} for table in tables)
-    if case.kind.has_fixed_names and few != every:
-        yield Difference("larger runs change the names", ", ".join(sorted(few ^ every)[:5]))
+    changed = (every - few) | (few - every - {*getattr(case.kind, "row_names", ())})
+    if case.kind.has_fixed_names and changed:
+        yield Difference("larger runs change the names", ", ".join(sorted(changed)[:5]))
 
 
 def _of_spreadsheet() -> Iterator[Difference]:

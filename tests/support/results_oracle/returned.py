@@ -29,6 +29,8 @@ class Form:
     least: int = 0
     has_fixed_names: bool = True
     """False if the size adds keys."""
+    row_names: tuple[str, ...] = ()
+    """The names that exist only if no run has two rows with one label."""
 
 
 def number(rng, n):
@@ -164,6 +166,7 @@ FORMS = {
             "mean(x.cost)": lambda rows: costs(rows).mean(),
             "sum(x.cost)[kind=fire]": lambda rows: costs(rows, "fire").sum(),
         },
+        row_names=("x.fire", "x.flood"),
     ),
     "named rows": Form(
         named_rows,
