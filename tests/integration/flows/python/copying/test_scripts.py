@@ -249,7 +249,9 @@ def test_paths_from_the_script_lead_into_each_run_s_copy(script, start, tmp_path
     call = "import quorumlab; done = quorumlab.run(*%r, model=f, replicates=3); assert not done.runs['result'].any()"
     with pytest.raises(IndexError):  # it has not called `sweep`
         script(dedent(top), call % (QUICK,), models / "study.py")
-    assert ((models / "count.txt").read_text(), Path("other.txt").read_text()) == ("1", "2")
+    outputs = Path("workspace/experiments").glob("*/files/*/0/**/*.txt")
+    assert {file.name: file.read_text() for file in outputs} == {"count.txt": "1", "other.txt": "2"}
+    assert not (models / "count.txt").exists()
     assert str(tmp_path) not in (models / "f_from_cells.py").read_text()
 
 
