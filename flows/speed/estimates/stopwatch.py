@@ -36,6 +36,6 @@ class Stopwatch:
             return
         from numba.core import event
 
-        self._compiling = event.TimingListener()  # type: ignore[no-untyped-call]
+        self._compiling = event.TimingListener()
         with event.install_listener("numba:compiler_lock", self._compiling):
             yield

@@ -210,7 +210,8 @@ def test_data_after_the_end_of_a_run_need_after_end():
     assert done.code == 0, done.err
     slope, start = np.polyfit([0, 1, 2, 3, 3], Y, 1)
     assert quorumlab.load("e").estimates["mean"].tolist() == pytest.approx([start, slope], abs=0.2)
-    assert "after_end" in calibrate("short", "e", NOISE, "calibrate.runs=400", "after_end=zero").err
+    other = calibrate("short", "e", NOISE, "calibrate.runs=400", "after_end=zero")
+    assert "after_end was last, so the experiment starts over" in other.out
 
 
 VISITS = """
