@@ -9,7 +9,7 @@ import pytest
 import quorumlab
 from quorumlab.sim_core.errors import Interrupted
 from quorumlab.tasks.execution.warm_ups.check import Checker
-from tests.support.commands.projects import attempt, ran, write
+from tests.support.commands.projects import attempt, ran, write, written
 from tests.support.model_oracle.cases import seed_of
 
 # No checkpoint notices a private variable of Python. Only a cap that binds uses what is counted there.
@@ -71,9 +71,9 @@ def test_lost_state_gives_no_wrong_number_wherever_the_policies_with_an_effect_s
     write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})
     done = sweep(caps)
     assert DIFFERS in done.said
-    # The user's folder has one right row of each run, and none of the check.
+    # Each run has written one right row, and the check none.
     rows = [f"{seed_of(1, r)} {cap} {by_hand(r, cap)}" for cap in caps for r in (0, 1)]
-    assert sorted(Path("log.txt").read_text().splitlines()) == sorted(rows)
+    assert sorted("".join(written("log.txt")).splitlines()) == sorted(rows)
 
 
 def test_policies_that_were_not_tried_share_nothing_if_no_tried_one_has_an_effect():
