@@ -92,6 +92,11 @@ def values(name, metric):
     return [run["metrics"][metric] for run in summary["runs"]]
 
 
+def written(name, file):
+    paths = Path("workspace/experiments", name).glob(f"files/*/*/{file}")
+    return [path.read_text() for path in sorted(paths)]
+
+
 def wait_for(condition, seconds=120):
     deadline = time.monotonic() + seconds
     while not condition():
@@ -107,7 +112,8 @@ def test_ci_sweep_by_two_commands_at_once_and_after_an_edit_of_its_data():
     draws = [random.Random(seed).random() for seed in (5, 6, 7)]
     assert values("first", "y") == [3 * a + draw for a in (1, 2) for draw in draws]
     assert values("first", "calls") == [1] * 6
-    assert Path("out.csv").read_text() in ("a\n1\n", "a\n2\n")
+    assert written("first", "out.csv") == ["a\n1\n"] * 3 + ["a\n2\n"] * 3
+    assert not Path("out.csv").exists()
     write({"data/rate.csv": "5"})
     assert "data/rate.csv changed" in command(*sweep, *QUICK, "experiment.name=second")
     assert values("second", "y") == [5 * a + draw for a in (1, 2) for draw in draws]
@@ -129,7 +135,7 @@ def test_ci_killed_command_leaves_no_process_and_is_resumed(tmp_path, monkeypatc
     assert "started over" not in command("resume", "walk")
     rng = random.Random(3)
     assert values("walk", "place") == [sum(rng.random() for _ in range(40))]
-    assert Path("steps.txt").read_text().split() == list(map(str, range(1, 41)))
+    assert written("walk", "steps.txt")[0].split() == list(map(str, range(1, 41)))
 
 
 def test_readme_with_all_defaults_and_its_archive():
@@ -257,17 +263,6 @@ def test_junction_in_an_old_copy_is_removed_without_its_target():
         pytest.skip("Wine refuses junctions")
     remove("copy")
     assert (Path("copy").exists(), Path("thesis/text.txt").read_text()) == (False, "mine")
-
-
-def test_output_that_another_program_has_open_is_kept_in_the_workspace():
-    write({"shop.py": SHOP, "data/rate.csv": "3"})
-    words = "run", "--model", "shop.py:f", "experiment.replicates=1", *QUICK
-    command(*words)
-    with Path("out.csv").open() as in_excel:
-        assert "such as Excel, close it there" in command(*words, "parameters.a=2")
-        assert in_excel.read() == "a\n1\n"
-    kept = {path.read_text() for path in Path("workspace/run_files").rglob("out.csv")}
-    assert "a\n2\n" in kept
 
 
 @pytest.mark.parametrize("setting", ["executor=ray_local", "executor=slurm", "isolation=fork"])

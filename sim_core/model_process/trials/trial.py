@@ -44,6 +44,7 @@ def try_out(stepper: Stepper, horizon: int) -> Values:
     """Take the first steps, and return the fields of quorumlab's `FirstLook`."""
     running = _kind_of_running(stepper.model)
     stepper.looks_for_end = False
+    stepper.reads_dictionaries = True  # as the runs will
     orders = [_Order(each) for each in stepper.find_collectors()]
     with ExitStack() as hooks:  # with `reimport`, runs may use the same DataCollector class
         for order in orders:

@@ -118,9 +118,9 @@ def _of_steps(case: Case) -> Iterator[Difference]:
 
 
 def _of_names(case: Case) -> Iterator[Difference]:
-    """Default outcomes, such as `mean(x)` or `length<12`, are chosen for each experiment, so they may differ."""
+    """Default outcomes, such as `mean(x)` or `length`, are chosen for each experiment, so they may differ."""
     tables = (quorumlab.load(name).runs for name in ("few", "all"))
-    few, every = ({column for column in table if not {*"(<"} & {*column}} for table in tables)
+    few, every = ({c for c in table if not {*"(<"} & {*c}} - {"length"} for table in tables)
     changed = (every - few) | (few - every - {*getattr(case.kind, "row_names", ())})
     if case.kind.has_fixed_names and changed:
         yield Difference("larger runs change the names", ", ".join(sorted(changed)[:5]))
