@@ -102,6 +102,6 @@ def test_no_other_module_makes_temporary_folders():
     }
     within_ours, of_scripts = (
         {"handle.py", "run_files.py"},
-        {"editing.py", "starting.py"},
+        {"editing.py", "listening.py", "starting.py"},
     )
     assert makers == {"temporary.py", "user_folders.py"} | within_ours | of_scripts
