@@ -30,7 +30,7 @@ class Form:
     has_fixed_names: bool = True
     """False if the size adds keys."""
     row_names: tuple[str, ...] = ()
-    """The names that exist only if no run has two rows with one label."""
+    """The names that exist only if no run has two rows with one label, or two rows at all."""
 
 
 def number(rng, n):
@@ -166,7 +166,7 @@ FORMS = {
             "mean(x.cost)": lambda rows: costs(rows).mean(),
             "sum(x.cost)[kind=fire]": lambda rows: costs(rows, "fire").sum(),
         },
-        row_names=("x.fire", "x.flood"),
+        row_names=("x.fire", "x.flood", "x.cost", "x.kind", "x.kind=fire", "x.kind=flood"),
     ),
     "named rows": Form(
         named_rows,
