@@ -72,8 +72,14 @@ def _choose_for_tables(groups: Sequence[ListGroup], choice: _Choice) -> None:
     for group in groups:
         if group.table is not None:
             by_table.setdefault(group.table, []).append(group)
+    outside = {name for group in groups if group.table is None for name in group.series}
     for table, own in by_table.items():
         series = list(dict.fromkeys(name for group in own for name in group.series))
+        if not outside.isdisjoint(series):  # lists of a dictionary, equally long only in some runs
+            choice.unnamed.update(
+                n for each in own for n in (*each.categories, *(each.cells or ()))
+            )
+            continue
         is_single_row = all(group.length == 1 and group.series for group in own)
         has_cells = not is_single_row and all(group.cells is not None for group in own)
         if not has_cells:

@@ -45,6 +45,7 @@ from ..protocol import LAST_ONLY, NeedsWrapper, Unusable, Values, doubt
 from ..reading.agent_tables import Block, Members, final_agents, tables_within_limit
 from ..reading.attributes import (
     agents_in_arrays,
+    arrays_among,
     attributes_as_tables,
     members_now,
     named_attributes,
@@ -367,10 +368,11 @@ class Stepper:
             self.model, collectors, self.members, self.every, self.report
         )
         yield from final_agents(self.model, spares)
+        arrays = arrays_among(values_now(self.model, self.attributes)) if self.reads_arrays else ()
         lost = [
             name
             for name in self.attributes
-            if name in self.array_names
+            if name in arrays
             or any(f"{each}.".startswith(f"{name}.") for each in self.report.dropped)
         ]
         named = named_attributes(self.model, lost)
@@ -392,17 +394,18 @@ class Stepper:
         """Return the attributes that `collect.attributes` names, and keep those of agents."""
         members: dict[str, Block] = {}
         values = named_attributes(self.model, self.attributes, members=members)
-        arrays = self._arrays(values, members) if self.reads_arrays else {}
-        for table, block in arrays.items():
-            members[table] = block
-            values.update({name: summarise(column) for name, column in block.columns.items()})
+        if self.reads_arrays:
+            members.update(self._arrays(values, members))
+            for name, array in arrays_among(values).items():
+                if name in self.array_names if self.is_earlier else array.ndim == 1:
+                    values[name] = summarise(array.tolist())
         step = clock_of(self.model, 0) or self.length  # in Mesa 2, the clock may stand still
         self.members.note(step, members, self.every)
         return values
 
     def _arrays(self, values: Values, members: Collection[str]) -> dict[str, Block]:
         """Return the named arrays as a table. It is `agents`, unless the model has others."""
-        if (block := agents_in_arrays(values, self.array_names)) is None:
+        if (block := agents_in_arrays(arrays_among(values), self.array_names)) is None:
             return {}
         self.array_names = list(block.columns)
         has_others = "agents" in members or any(

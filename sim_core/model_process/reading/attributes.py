@@ -107,18 +107,22 @@ def values_now(model: Any, names: Sequence[str], members: dict[str, Block] | Non
     return values
 
 
-def agents_in_arrays(values: Values, earlier: Sequence[str]) -> Block | None:
-    """Return the arrays of NumPy with the commonest length, as a row for each agent.
-
-    An array of one value is a number, unless it was among the `earlier` columns. Grids alone are no agents.
-    """
-    arrays = {
-        k: v
-        for k, v in values.items()
-        if type(v).__name__ == "ndarray" and v.ndim and not v.dtype.names
+def arrays_among(values: Values) -> Values:
+    """Return the arrays of NumPy. One with a single dimension has a value for each member of some group."""
+    return {
+        name: value
+        for name, value in values.items()
+        if type(value).__name__ == "ndarray" and value.ndim and not value.dtype.names
     }
+
+
+def agents_in_arrays(arrays: Values, earlier: Sequence[str]) -> Block | None:
+    """Return the arrays with the commonest length as a row for each agent. Grids alone are no agents.
+
+    After the first step, only the `earlier` columns count.
+    """
     lengths = [len(v) for name, v in arrays.items() if name in earlier]
-    lengths = lengths or [len(v) for v in arrays.values() if v.ndim == 1 and len(v) > 1]
+    lengths = lengths or [len(v) for v in arrays.values() if v.ndim == 1]
     if not lengths:
         return None
     n = max(lengths, key=lambda length: (lengths.count(length), length))

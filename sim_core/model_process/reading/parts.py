@@ -214,9 +214,15 @@ class PartsReader:
         self._add_sibling(name, numbers, path, is_ordered=type(items) is Logged)
 
     def _add_sibling(
-        self, name: str, numbers: list[float], path: Path, *, is_ordered: bool
+        self,
+        name: str,
+        numbers: list[float],
+        path: Path,
+        *,
+        is_ordered: bool,
+        is_copied: bool = True,
     ) -> Values:
-        self._add_series(name, numbers)
+        self._add_series(name, numbers, is_copied=is_copied)
         new = {"series": [], "length": len(numbers), "is_ordered": is_ordered}
         group = self._siblings.setdefault((path[:-1], len(numbers)), new)
         group["series"].append(name)
@@ -324,17 +330,22 @@ class PartsReader:
         *index, values = table.columns.values()
         name = ".".join(path) or "result"
         numbers = _numbers_in(values) if table.n_rows else None
-        if numbers is not None and len(numbers) > MAX_SERIES:
-            self._add_series(name, numbers, is_copied=False)
-            self._add_group(group | {"series": [name], "columns": {name: list(table.columns)[-1]}})
-        elif numbers is not None:
-            siblings = self._add_sibling(name, numbers, path, is_ordered=_has_dates(table))
-            if len(index) == 1 and (places := _numbers_in(index[0])) is not None:
-                index_name = f"{name}.{table.levels[0]}"
-                self._add_series(index_name, places)
-                siblings.setdefault("indexes", {})[name] = index_name
-                if not table.unnamed and possible_axes({index_name: places}) and is_clock(places):
-                    siblings.setdefault("own_clocks", []).append(index_name)
+        if numbers is None:
+            return
+        is_copied = len(numbers) <= MAX_SERIES
+        siblings = self._add_sibling(
+            name, numbers, path, is_ordered=_has_dates(table), is_copied=is_copied
+        )
+        columns = {name: list(table.columns)[-1]}
+        if len(index) == 1 and (places := _numbers_in(index[0])) is not None:
+            index_name = f"{name}.{table.levels[0]}"
+            columns[index_name] = table.levels[0]
+            self._add_series(index_name, places, is_copied=is_copied)
+            siblings.setdefault("indexes", {})[name] = index_name
+            if not table.unnamed and possible_axes({index_name: places}) and is_clock(places):
+                siblings.setdefault("own_clocks", []).append(index_name)
+        if not is_copied:
+            self._add_group(group | {"columns": columns})
 
     def _take_table_of_step(self, value: Any, path: Path) -> None:
         """Keep a table for the end. One row or labelled rows also give metrics, unless it outgrows that."""

@@ -62,3 +62,11 @@ def test_cells_are_metrics_only_if_every_run_has_distinct_labels():
     distinct = {"kind": ["fire", "flood"], "paid": [2, 3]}
     assert read(distinct, distinct).names == ["fire", "flood", "other"]
     assert read(distinct, {"kind": ["fire", "fire"], "paid": [2, 3]}).names == ["other"]
+
+
+@pytest.mark.parametrize("winners", [["ann"], ["ann", "bob"], ["ann", "bob", "ann"]])
+def test_lists_that_are_equally_long_by_chance_are_no_table(winners):
+    by_chance = {"winners": winners, "waits": [1.0] * len(winners)}
+    runs = read(by_chance, {"winners": winners, "waits": [2.0] * 5})
+    assert (runs.names, runs.meanings.columns) == (["last(waits)", "other"], set())
+    assert runs.values("last(waits)").tolist() == [1, 2]

@@ -60,6 +60,13 @@ class Village:
 
     def step(self):
         self.cash += self.rng.random(4) + self.aid * (self.plots == 1)
+
+class Hamlet:
+    def __init__(self, homes=1, seed=0):
+        self.cash, self.prices = np.arange(float(homes)), np.array([1.0, 2.0, 6.0])
+
+    def step(self):
+        self.cash += 1
 """
 DIARY = """
 import datetime, zoneinfo
@@ -183,6 +190,24 @@ def test_arrays_of_one_length_are_agents():
     assert len(results.table("attributes")) == 4  # as in 0.4.0
     by_group = results.compare(metrics=["cash.mean"], group="plots")
     assert by_group["difference"].tolist() == pytest.approx([50, 0])
+
+
+def test_arrays_give_the_same_metrics_at_any_length():
+    sweep = ("-m", "--model", "village.py:Hamlet", "parameters.homes=1,3,5", "simulation.steps=2")
+    ran(*sweep, "collect.attributes=[cash,prices]", "experiment.replicates=1", name="hamlet")
+    results = quorumlab.load("hamlet")
+    assert results.runs[["cash.max", "prices.mean"]].to_numpy().tolist() == [[2, 3], [4, 3], [6, 3]]
+    assert [list(each) for each in results.table("attributes")["prices"]] == [[1, 2, 6]] * 3
+
+
+def test_series_has_its_index_at_any_length():
+    source = "lambda n=1: pandas.Series(range(n), pandas.RangeIndex(30, 30 + 2 * n, 2, name='day'))"
+    write({"days.py": f"import pandas\nf = {source}\n"})
+    sweep = ("-m", "--model", "days.py:f", "parameters.n=5,1000001", "check_seed=false")
+    ran(*sweep, "experiment.replicates=1", name="days")
+    names = ["argmax(result)", "sum(result[:34])", "result"]
+    runs = quorumlab.load("days", metrics=names).runs
+    assert runs[names].to_numpy().tolist() == [[38, 1, 4], [2_000_030, 1, 1_000_000]]
 
 
 def test_times_keep_their_zone():
