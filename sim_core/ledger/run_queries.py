@@ -41,6 +41,11 @@ def may_have_detail(key: str) -> ColumnElement[bool]:
     return cast(SUMMARIES.c.details, Text).contains(f'"{key}"', autoescape=True)
 
 
+def has_error(text: str) -> ColumnElement[bool]:
+    """Return the condition that a run's error contains a text."""
+    return OWN_COLUMNS["error"].contains(text, autoescape=True)
+
+
 def parts_of[Item](items: Iterable[Item]) -> Iterator[list[Item]]:
     """Yield items in lists that fit into one IN (...), and take no more of them than that.
 

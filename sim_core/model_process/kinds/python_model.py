@@ -299,7 +299,9 @@ class PythonModel:
             stepper = adapter.start(given, request)
             assert isinstance(stepper, Stepper)
             if task == "trial":
-                yield {"done": True, "trial": try_out(stepper, request["steps"])}
+                found = try_out(stepper, request["steps"])
+                is_given = all(seeds == [request["seed"]] for seeds in NOTES.seeds.values())
+                yield {"done": True, "trial": found | {"has_only_given_seed": is_given}}
             elif task == "intervention":
                 from ..trials.intervention import try_intervention  # only this task needs it
 

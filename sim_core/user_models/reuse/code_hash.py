@@ -54,6 +54,7 @@ from typing import Any, NamedTuple
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, has_error, has_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -227,6 +228,17 @@ def has_tried_reporters(version: Version, settings: ExternalSettings) -> bool:
         and config.get("collect") == collect
         for config in (each.config for each in _experiments_of(version))
     )
+
+
+def experiment_that_failed(version: Version, settings: ExternalSettings, error: str) -> str | None:
+    """Return an experiment with this code, model and reporters that has this error beside stored results."""
+    for each in _experiments_of(version):
+        is_same_model = name_of(each.config["program"]) == name_of(settings.program)
+        if is_same_model and each.config["collect"].get("reporters") == settings.collect.reporters:
+            with opened(version.workspace) as (_, ledger):
+                if all(has_run(ledger, each.name, c) for c in (has_error(error), HAS_RESULT)):
+                    return each.name
+    return None
 
 
 def has_tried_course(version: Version, settings: ExternalSettings) -> bool:

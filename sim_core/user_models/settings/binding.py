@@ -82,6 +82,8 @@ class FirstLook(Frozen):
     collects_initial_state: bool = Field(default=False, exclude_if=not_)
     """Whether the first step collects before any change, and then collects again."""
     has_agent_table: bool = Field(default=False, exclude_if=not_)
+    has_only_given_seed: bool = Field(default=False, exclude_if=not_)
+    """Whether the model's code has given no generator another seed than that of the run."""
 
     @property
     def is_clear(self) -> bool:

@@ -16,7 +16,8 @@ reporters too. For example, with
 
 the two repeats end with different generators. The run is then repeated with each reporter alone, and
 the error names `sampled_wealth`. A value that also differs between runs without reporters, such as a
-measured time, is left out, and all others are still compared.
+measured time, is left out, and all others are still compared. The other runs of that experiment are
+stored by then, so later experiments with the same code are refused, and cannot reuse them.
 """
 
 from __future__ import annotations
@@ -45,6 +46,7 @@ TRIAL_SECONDS = 10.0
 CONFIRMATIONS = 4
 """How often a difference must recur. A value that varies by itself may take only two values."""
 COURSE = "the generators and the number of steps"
+EFFECT = "draws random numbers or changes the model"
 READ_ONLY = (
     "Make it read-only: use sorted(items) for items.sort(), and a generator of its own such as "
     "random.Random(0)"
@@ -68,9 +70,14 @@ def expect_working(settings: ExternalSettings, loaded: LoadedModel, trials: Tria
 
 def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
     # Imported here, because workers need no database.
-    from quorumlab.sim_core.user_models.reuse.code_hash import has_tried_reporters
+    from quorumlab.sim_core.user_models.reuse import code_hash
 
-    if not settings.intervention and has_tried_reporters(loaded.checkout.version, settings):
+    version = loaded.checkout.version
+    if settings.check_seed and (
+        name := code_hash.experiment_that_failed(version, settings, EFFECT)
+    ):
+        return f"a reporter {EFFECT}, as the experiment {name} has shown. {READ_ONLY}"
+    if not settings.intervention and code_hash.has_tried_reporters(version, settings):
         return None
     try:
         loaded.answer(*_trial(settings, loaded))
@@ -148,7 +155,7 @@ def effects_of_reporters(
     culprits = names if len(names) == 1 else list(filter(has_effect_alone, names))
     which = " and ".join(culprits) or " or ".join(names)
     raise ModelFailed(
-        f"{REPORTERS_KEY}: calling {which} draws random numbers or changes the model, so the "
+        f"{REPORTERS_KEY}: calling {which} {EFFECT}, so the "
         f"results would not be the model's own. {READ_ONLY}"
     )
 

@@ -1,8 +1,9 @@
 """Begin a few runs before an experiment, to see whether their code gives generators the same seeds.
 
 Each trial takes a quarter of a second at most (`model_process/trials/seeds.py`). Most models need only one,
-because they seed nothing themselves. There is no trial where it would need a new interpreter. The first runs
-then show the same (`tasks/guards/shared_seeds.py`), as they do for a seed that is set late in a run.
+because they seed nothing themselves, and for a stepped model that is its first trial (`first_steps.py`).
+There is no trial where it would need a new interpreter. The first runs then show the same
+(`tasks/guards/shared_seeds.py`), as they do for a seed that is set late in a run.
 """
 
 from __future__ import annotations
@@ -27,6 +28,8 @@ def tried_seeds(settings: ExternalSettings, point: PointSeeds) -> PointSeeds:
     """Return a point with the details of trials. They end as soon as they share no seed."""
     binding = settings.binding
     if binding is None or not binding.is_python or settings.fixed_seeds is not None:
+        return point
+    if binding.trial is not None and binding.trial.has_only_given_seed:
         return point
     loaded = loaded_model_of(settings)
     description = loaded.process().description

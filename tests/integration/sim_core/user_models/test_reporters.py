@@ -178,6 +178,29 @@ def test_reporter_with_an_effect_is_an_error_that_names_it(project, model, file,
         project.run(model, f"collect.reporters={file}", *steps, is_checked=True)
 
 
+LATE = """
+    class Tank:
+        def __init__(self, inflow=1):
+            self.inflow, self.level, self.day = inflow, 0, 0
+        def step(self):
+            self.level, self.day = self.level + self.inflow, self.day + 1
+        def metrics(self):
+            return {"level": self.level}
+"""
+
+
+def test_runs_of_a_reporter_with_a_late_effect_are_not_reused(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    drains = "def seen(model):\n    model.level -= model.day == 5\n    return model.level"
+    write({"m.py": LATE, "r.py": drains})
+    words = ("--model", "m.py:Tank", "collect.reporters=r.py", STEPS, "experiment.replicates=1")
+    assert attempt("-m", *words, "parameters.inflow=1,2", "experiment.name=both").code == 1
+    refused = attempt(*words, "parameters.inflow=1")
+    assert (refused.code, "as the experiment both has shown" in refused.err) == (2, True)
+    write({"r.py": "def seen(model):\n    return model.level"})
+    assert ran(*words, "parameters.inflow=1").values("level") == [8]
+
+
 TIMED = """
     import time
     class Queue:
