@@ -30,6 +30,7 @@ from quorumlab.flows.python.imported.bytecode import (
     members_of,
 )
 from quorumlab.sim_core.model_process.checkpoints.iterators import ITERATOR_REDUCERS
+from quorumlab.sim_core.model_process.protocol import is_own_file
 
 ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes})
 PROTOCOL = 4
@@ -187,11 +188,13 @@ def _parts_of_code(value: Any, script: str) -> list[object]:
     if isinstance(value, ModuleType):
         return [value.__name__]
     if isinstance(value, type):
-        return [base.__name__ for base in value.__mro__]
+        is_imported = value.__module__ != script and "<" not in value.__qualname__
+        return [value.__module__ if is_imported else "", *(base.__name__ for base in value.__mro__)]
     if isinstance(value, FunctionType):
         return _parts_of_function(value, script)
     if isinstance(value, Enum):
-        return [value.name, value.value]
+        attributes = {name: part for name, part in vars(value).items() if not name.startswith("_")}
+        return [value.name, value.value, attributes]
     return [*functions_in(value)] if hasattr(type(value), "__get__") else []  # a decorated function
 
 
@@ -219,9 +222,15 @@ def _parts_of_data(value: Any) -> list[object]:
     if numpy and isinstance(value, numpy.dtype | numpy.generic):
         return [str(value)] if isinstance(value, numpy.dtype) else [numpy.asarray(value)]
     if pandas and isinstance(value, pandas.DataFrame):
-        return [value.columns, value.index, *(column for _, column in value.items())]
+        return [value.attrs, value.columns, value.index, *(column for _, column in value.items())]
     if pandas and isinstance(value, pandas.Series):
-        return [value.name, repr(value.dtype), value.index.to_numpy(), value.to_numpy()]
+        return [
+            value.attrs,
+            value.name,
+            repr(value.dtype),
+            value.index.to_numpy(),
+            value.to_numpy(),
+        ]
     if pandas and isinstance(value, pandas.Index):
         return [list(value.names), repr(value.dtype), value.to_numpy()]
     return []
@@ -238,7 +247,16 @@ def _reduced(value: Any) -> list[object]:
     if isinstance(parts, str):
         return [parts]
     _, arguments, state, items, pairs = (*parts, None, None, None)[:5]
+    if _has_own_state(kind):  # it may leave out an attribute that the caller has changed
+        state = [state, getattr(value, "__dict__", None)]
     return [arguments, _without_caches(kind, state), list(items or ()), list(pairs or ())]
+
+
+def _has_own_state(kind: type) -> bool:
+    """Return whether the user's code decides what a pickle has of a class's objects."""
+    methods = (getattr(kind, name) for name in ("__getstate__", "__reduce__", "__reduce_ex__"))
+    functions = (each for each in methods if isinstance(each, FunctionType))
+    return any(is_own_file(each.__code__.co_filename) for each in functions)
 
 
 def _without_caches(kind: type, state: Any) -> Any:

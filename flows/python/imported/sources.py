@@ -65,6 +65,8 @@ class Source:
                 yield from (alias.name for alias in node.names)
             elif isinstance(node, ast.ImportFrom):
                 yield from (f"{self.origin_of(node)}.{alias.name}" for alias in node.names)
+            elif isinstance(node, ast.Call) and node.args and _is_import(node.func):
+                yield from _loaded_modules(node.args[0])
 
     def cache(self) -> Path | None:
         """Return the module's .pyc file, if it has one."""
@@ -136,6 +138,22 @@ class _RemoveGuarded(ast.NodeTransformer):
             self.lines.update(range(node.lineno, (node.body[-1].end_lineno or 0) + 1))
             node.body = []
         return self.generic_visit(node)
+
+
+def _is_import(function: ast.expr) -> bool:
+    return getattr(function, "attr", getattr(function, "id", "")) in ("import_module", "__import__")
+
+
+def _loaded_modules(name: ast.expr) -> list[str]:
+    """Return the loaded modules that an expression such as `f"policies.{name}"` may name."""
+    match name:
+        case ast.Constant(str(whole)) if not whole.startswith("."):
+            return [whole]
+        case ast.JoinedStr([ast.Constant(str(start)), *_]) | ast.BinOp(ast.Constant(str(start))):
+            start = "" if start.startswith(".") else start.partition("%")[0]
+        case _:
+            start = ""
+    return [each for each in list(sys.modules) if each.startswith(start)]
 
 
 def is_guard(node: ast.AST) -> TypeGuard[ast.If]:

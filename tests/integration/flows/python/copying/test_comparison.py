@@ -167,3 +167,48 @@ def test_new_import_changes_no_file_of_the_user(is_absolute):
     top = f"import pathlib\nLOG = pathlib.Path({name!r})\nLOG.write_text('top')\ndef f(): return 1"
     script(top, "LOG.write_text('guard')")
     assert Path("log.txt").read_text() == "guard"
+
+
+HIDDEN = """
+    import enum, importlib
+    import pandas as pd
+    from cheap import Policy
+
+    class Kind(enum.Enum):
+        A = 1
+
+    class Store:
+        size = 1
+        def __getstate__(self):
+            return {}
+
+    Kind.A.speed, STORE, TABLE = 1, Store(), pd.DataFrame()
+    TABLE.attrs["rate"] = 1
+
+    def f(name="rates"):
+        tax = importlib.import_module(f"tax_{name}").TAX
+        return Policy.price * TABLE.attrs["rate"] * tax * Kind.A.speed * STORE.size
+"""
+
+
+@pytest.fixture
+def hidden(notebook):  # noqa: F811
+    policies = {"cheap.py": "class Policy: price = 1", "dear.py": "class Policy: price = 3"}
+    write({"hidden.py": HIDDEN, "tax_rates.py": "TAX = 1", **policies})
+    notebook("import hidden, dear, tax_rates\nfrom hidden import f")
+    yield notebook
+    for name in ("hidden", "tax_rates", "cheap", "dear"):
+        del sys.modules[name]
+
+
+@pytest.mark.parametrize(
+    "cell", ["hidden.Policy = dear.Policy", "hidden.TABLE.attrs['rate'] = 3", "tax_rates.TAX = 3"]
+)
+def test_change_that_a_name_or_the_cells_do_not_show_reaches_the_runs(hidden, cell):
+    assert sweep(hidden(cell)).result == 3
+
+
+@pytest.mark.parametrize("cell", ["hidden.Kind.A.speed = 3", "hidden.STORE.size = 3"])
+def test_change_that_a_pickle_leaves_out_is_refused(hidden, cell):
+    with pytest.raises(UserError, match=r"hidden\.STORE|member .A."):
+        sweep(hidden(cell))
