@@ -84,7 +84,9 @@ class Request(TypedDict, total=False):
     own_way: Values
     may_get_flag: bool  # see `trials.end`
     words: list[str]  # the names in the model's code
-    called: Sequence[str]  # the reporters that the task `reporters` calls
+    called: Sequence[str] | None  # the reporters that the task `reporters` calls; None for all
+    max_seconds: float  # the time after which that task takes no further step
+    max_steps: int | None  # or their number
     taken: list[str]  # names that `spell` must avoid
     script: str
     order: Values  # what to `measure`, with the `launcher` of a profiler and a script's `source`

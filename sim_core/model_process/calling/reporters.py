@@ -210,8 +210,10 @@ class Reporters:
         self.parameters = {name: value_of(name) for name in dict.fromkeys(asked)}
         self._bound = with_parameters(self.functions, self.parameters)
 
-    def only(self, names: Collection[str]) -> Reporters:
-        """Return some of the reporters."""
+    def only(self, names: Collection[str] | None) -> Reporters:
+        """Return some of the reporters, or all for None."""
+        if names is None:
+            return self
         functions = {name: each for name, each in self.functions.items() if name in names}
         some = Reporters(functions, self.file, self._known)
         some.take_parameters(self.parameters.__getitem__)

@@ -437,7 +437,7 @@ class PythonModel:
         started, reporters = self._start(adapter, given, request)
         called = reporters.only(request["called"])
         if isinstance(started, Stepper):
-            own = take_steps(started, called, request["steps"], self._intervention(request))
+            own = take_steps(started, called, request, self._intervention(request))
         else:
             started = _readable_twice(started)
             called.call(*_subjects_of(started))

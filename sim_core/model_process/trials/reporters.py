@@ -22,6 +22,8 @@ Mesa's neighbourhoods.
 from __future__ import annotations
 
 import hashlib
+import math
+import time
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -32,19 +34,25 @@ from ..calling.named_modules import module_in
 from ..calling.reporters import Reporters, read_by, reporters_in, with_parameters
 from ..calling.stepping import Stepper
 from ..generators import generator_states, state_of
+from ..messages import Request
 from ..protocol import Values
 from ..reading.collectors import random_state
 from ..reading.report import Report
 
 LENGTH = "the number of steps"
+LEAST_STEPS = 3
 
 
 def take_steps(
-    stepper: Stepper, reporters: Reporters, horizon: int, change: Intervention | None
+    stepper: Stepper, reporters: Reporters, request: Request, change: Intervention | None
 ) -> Values:
     """Step a model as a run does. Return a hash of each metric that it has reported itself."""
     digests: Values = defaultdict(hashlib.sha256)
+    deadline = time.monotonic() + request.get("max_seconds", math.inf)
+    horizon = request.get("max_steps") or request["steps"]
     while stepper.length < horizon and stepper.running:
+        if stepper.length >= LEAST_STEPS and time.monotonic() > deadline:
+            break
         if change is not None and stepper.length == change.step:
             change.make(stepper)
         for name, value in stepper.own_step().items():
@@ -72,6 +80,7 @@ def state_at_end(subjects: Sequence[Any], own: Values, reporters: Reporters, fol
         "results": {name: _hash(value) for name, value in results.items()},
         "course": _hash([generators, own.get(LENGTH)]),
         "names": list(functions),
+        "steps": own.get(LENGTH),
     }
 
 

@@ -226,6 +226,7 @@ def has_tried_reporters(version: Version, settings: ExternalSettings) -> bool:
         config.get("frozen") == version.id
         and config["program"] == settings.program
         and config.get("collect") == collect
+        and (config["check_seed"] or not settings.check_seed)
         for config in (each.config for each in _experiments_of(version))
     )
 

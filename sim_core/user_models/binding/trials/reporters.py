@@ -5,8 +5,8 @@ not load, an exception in a reporter, and a name that the model reports too. A m
 call cannot be shortened, so the trial is given up after `TRIAL_SECONDS`. The runs then fail with the
 same message if there is a fault.
 
-The trial of a model with steps also checks that the reporters only read: `effects_of_reporters` takes
-the steps once with the reporters and once without. *During the experiment*, it does the same with the
+The trial also checks that the reporters only read: `effects_of_reporters` makes a short call, or takes the
+first steps, once with the reporters and once without. *During the experiment*, it does the same with the
 whole run that the check of the seed has chosen, and fails that run. `model_process/trials/reporters.py`
 says what is compared. The check of the seed cannot notice such an effect, because its script calls the
 reporters too. For example, with
@@ -43,6 +43,8 @@ from quorumlab.sim_core.user_models.settings.intervention import STEP
 LOG = BothLoggers("quorumlab.experiment")
 TRIAL_STEPS = 3
 TRIAL_SECONDS = 10.0
+COMPARED_SECONDS = 1.0
+"""Before the runs, reporters are compared on a call that is this short, or on the steps of this time."""
 CONFIRMATIONS = 4
 """How often a difference must recur. A value that varies by itself may take only two values."""
 COURSE = "the generators and the number of steps"
@@ -80,9 +82,14 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
     if not settings.intervention and code_hash.has_tried_reporters(version, settings):
         return None
     try:
-        loaded.answer(*_trial(settings, loaded))
-        if settings.check_seed and binding_of(settings).is_stepwise:
+        began = time.monotonic()
+        request, poll = _trial(settings, loaded)
+        is_stepwise = binding_of(settings).is_stepwise
+        steps = min(request["steps"], TRIAL_STEPS) if is_stepwise else request["steps"]
+        loaded.answer(request | {"steps": steps}, poll)
+        if settings.check_seed and (is_stepwise or time.monotonic() - began < COMPARED_SECONDS):
             request, poll = _trial(settings, loaded)
+            request["max_seconds"] = COMPARED_SECONDS
             effects_of_reporters(request, lambda asked: [loaded.answer(asked, poll)])
     except ModelFailed as error:
         if str(error).startswith(REPORTERS_KEY):
@@ -92,11 +99,9 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
 
 
 def _trial(settings: ExternalSettings, loaded: LoadedModel) -> tuple[Request, Callable[[], None]]:
-    """Return the request for a few steps or one call, and a function that gives up if it takes too long."""
+    """Return the request for a trial run, and a function that gives up if it takes too long."""
     request = prepared_request(settings, Replicate(1, 0), loaded)
     request |= {"task": "short_run", "is_protected": True}
-    if binding_of(settings).is_stepwise:
-        request["steps"] = min(request["steps"], TRIAL_STEPS)
     began = time.monotonic()
     has_told = False
 
@@ -121,19 +126,24 @@ def effects_of_reporters(
         ModelFailed: a reporter draws the model's random numbers, or changes it.
     """
 
-    def found_with(names: Sequence[str]) -> Values:
+    def found_with(names: Sequence[str] | None) -> Values:
         (response,) = ask(request | {"task": "reporters", "called": names})
         return response["found"]
 
-    def changed_with(names: Sequence[str]) -> set[str]:
-        state = _state_in(found_with(names))
+    def changed_in(found: Values) -> set[str]:
+        state = _state_in(found)
         return {name for name in state | without if state.get(name) != without.get(name)}
 
+    def changed_with(names: Sequence[str]) -> set[str]:
+        return changed_in(found_with(names))
+
     try:
-        first = found_with([])
+        first = found_with(None)
         names = first["names"]
-        without = _state_in(first)
-        differing = changed_with(names)
+        if request.pop("max_seconds", None):
+            request["max_steps"] = first["steps"]
+        without = _state_in(found_with([]))
+        differing = changed_in(first)
         changed = set(differing)
         for _ in range(CONFIRMATIONS):
             if changed:

@@ -189,9 +189,21 @@ LATE = """
 """
 
 
-def test_runs_of_a_reporter_with_a_late_effect_are_not_reused(tmp_path, monkeypatch):
+def test_reporter_with_a_late_effect_is_refused_before_any_run_is_stored(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    drains = "def seen(model):\n    model.level -= model.day == 5\n    return model.level"
+    write(
+        {"m.py": LATE, "r.py": "def seen(model):\n    model.level -= model.day == 5\n    return 0"}
+    )
+    refused = attempt("--model", "m.py:Tank", "collect.reporters=r.py", STEPS)
+    assert (refused.code, "calling seen draws random numbers or changes" in refused.err) == (
+        2,
+        True,
+    )
+
+
+def test_runs_of_a_reporter_with_an_effect_at_one_point_are_not_reused(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    drains = "def seen(model):\n    model.level -= model.day == 5 and model.inflow == 2\n    return model.level"
     write({"m.py": LATE, "r.py": drains})
     words = ("--model", "m.py:Tank", "collect.reporters=r.py", STEPS, "experiment.replicates=1")
     assert attempt("-m", *words, "parameters.inflow=1,2", "experiment.name=both").code == 1
