@@ -34,6 +34,7 @@ class _Choice:
 
     clocks: dict[str, str] = field(default_factory=dict)
     axes: dict[str, str] = field(default_factory=dict)
+    unclear_axes: dict[str, str] = field(default_factory=dict)
     lists: set[str] = field(default_factory=set)
     """The series whose last value is only known as `last(NAME)`."""
     columns: set[str] = field(default_factory=set)
@@ -59,6 +60,7 @@ def with_lists_read(runs: Runs, *, advises: bool) -> Runs:
         runs.meanings,
         clocks=under_own_names(choice.clocks, taken=()),
         axes=under_own_names(choice.axes, taken=()),
+        unclear_axes=under_own_names(choice.unclear_axes, taken=()),
         lists=_with_own_names(choice.lists),
         columns=_with_own_names(choice.columns),
     )
@@ -106,9 +108,11 @@ def _choose_for_series(groups: Sequence[ListGroup], choice: _Choice) -> None:
             clock = index
         if index is not None and index not in by_series:
             choice.unnamed.add(index)
-        times = _first_common([[*group.clocks, *group.other_axes] for group in own], own)
+        times = _first_common([[*group.clocks, *group.other_axes] for group in own])
         if (axis := clock or times or index) is not None and not own[0].counts_rows:
             choice.axes[name] = axis
+        elif (axis := _partial_axis(own)) not in (None, name) and not own[0].counts_rows:
+            choice.unclear_axes[name] = str(axis)
         if name in choice.columns:
             continue
         is_single_row = all(group.table is not None and group.length == 1 for group in own)
@@ -118,14 +122,25 @@ def _choose_for_series(groups: Sequence[ListGroup], choice: _Choice) -> None:
             choice.lists.add(name)
 
 
+def _partial_axis(groups: Sequence[ListGroup]) -> str | None:
+    """Return a list of times that stands beside a series in some run, and falls in none."""
+    rising: dict[str, None] = {}
+    others = set[str]()
+    for group in (each for each in groups if each.length > 1):
+        own = dict.fromkeys([*group.clocks, *group.other_axes, *group.axes_with_gaps])
+        rising |= own
+        others |= set(group.series) - own.keys()
+    return next((name for name in rising if name not in others), None)
+
+
 def _common_clock(groups: Sequence[ListGroup]) -> str | None:
-    return _first_common([group.clocks for group in groups], groups)
-
-
-def _first_common(names: Sequence[Sequence[str]], groups: Sequence[ListGroup]) -> str | None:
-    """Return the first name that the group of every run has. Single rows do not show a clock."""
+    """Return the first clock that the group of every run has. Single rows do not show a clock."""
     if all(group.length == 1 for group in groups):
         return None
+    return _first_common([group.clocks for group in groups])
+
+
+def _first_common(names: Sequence[Sequence[str]]) -> str | None:
     return next((name for name in names[0] if all(name in each for each in names)), None)
 
 

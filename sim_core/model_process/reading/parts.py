@@ -242,7 +242,12 @@ class PartsReader:
     def _add_group(self, group: Values) -> None:
         names = group.setdefault("series", [])
         if len(names) > 1:
-            axes = possible_axes({name: self._times.get(name, ()) for name in names})
+            times = {name: self._times.get(name, ()) for name in names}
+            axes = possible_axes(times)
+            known = {name: [t for t in own if not math.isnan(t)] for name, own in times.items()}
+            group["axes_with_gaps"] = [
+                n for n in possible_axes(known) if known[n] and n not in axes
+            ]
             has_strings = bool(group.get("strings"))
             clocks = [name for name in axes if is_clock(self._times[name], has_strings=has_strings)]
             group |= {"clocks": clocks, "other_axes": [name for name in axes if name not in clocks]}
@@ -333,8 +338,13 @@ class PartsReader:
         if numbers is None:
             return
         is_copied = len(numbers) <= MAX_SERIES
+        has_own_axis = len(table.unnamed) < len(table.levels)
         siblings = self._add_sibling(
-            name, numbers, path, is_ordered=_has_dates(table), is_copied=is_copied
+            name,
+            numbers,
+            (*path, "") if has_own_axis else path,  # so that no clock beside it takes its place
+            is_ordered=_has_dates(table),
+            is_copied=is_copied,
         )
         columns = {name: list(table.columns)[-1]}
         if len(index) == 1 and (places := _numbers_in(index[0])) is not None:

@@ -282,7 +282,10 @@ class _Chooser:
         """
         first: list[Outcome] = []
         further: list[Outcome] = []
-        axes = {*self._meanings.clocks.values(), *self._meanings.axes.values()}
+        # The `time` of a table with a single row is a result.
+        of_rows = self._meanings.lists | self.series.courses.keys()
+        axes = {axis for name, axis in self._meanings.axes.items() if name in of_rows}
+        axes.update(self._meanings.clocks.values())
         for metric, proposal in proposals.items():
             if stored_name(own_name(metric)) in axes and self.is_open(metric):
                 continue

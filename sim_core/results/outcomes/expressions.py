@@ -143,7 +143,7 @@ def _with_plain_expressions(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -
                 continue
             value = _value(expression, run, series, runs.meanings)
             columns[text][row] = np.nan if value is None else value
-            if problem := _problem(expression, value, run, series):
+            if problem := _problem(expression, value, run, series, runs.meanings):
                 problems[text, *problem] += 1
     return runs.with_metrics(columns).with_warnings(
         Doubt(code, f"{text} {problem} in {count:,} of {len(ended):,} runs", (text,))
@@ -174,9 +174,14 @@ def _with_thresholds(runs: Runs, thresholds: Mapping[str, Threshold]) -> Runs:
 
 
 def _problem(
-    expression: Expression, value: float | None, run: RunRecord, series: Series
+    expression: Expression, value: float | None, run: RunRecord, series: Series, meanings: Meanings
 ) -> tuple[str, str] | None:
     """Return the code and the words of a warning about the value of an expression in one run."""
+    if times := _unclear_axis(expression, meanings):
+        return "undefined", (
+            f"could count rows or {times}, which has a gap or another length in some runs. "
+            f"Give each row its time, or rename {times} if it is no axis. It is undefined"
+        )
     if value is None and expression.clock is not None:
         return (
             "undefined",
@@ -191,6 +196,12 @@ def _problem(
     return None
 
 
+def _unclear_axis(expression: Expression, meanings: Meanings) -> str | None:
+    """Return the times that may be the axis of an expression's series, if its value depends on that."""
+    has_places = expression.window is not None or expression.is_step
+    return meanings.unclear_axes.get(expression.series) if has_places else None
+
+
 def _value(
     expression: Expression, run: RunRecord, series: Series, meanings: Meanings
 ) -> float | None:
@@ -199,6 +210,8 @@ def _value(
     values = series.get(name, NO_VALUES)
     if expression.function == "sum" and is_in_empty(run.details, name) and np.isnan(values).all():
         return 0.0
+    if _unclear_axis(expression, meanings):
+        return None
     axis = meanings.axes.get(name) if _is_list(run, name) else None
     after_end = meanings.after_end_of(name)
     if run.horizon <= 1 and not (run.first_step or _is_list(run, name)):

@@ -190,7 +190,8 @@ class Proposer:
             return "", "all its values"
         if self._are_lists:
             n = int(min(ends)) // 2
-            has_half = n >= max(FEWEST_VALUES, max(ends) / 10) and metric not in self._meanings.axes
+            has_times = metric in self._meanings.axes or metric in self._meanings.unclear_axes
+            has_half = n >= max(FEWEST_VALUES, max(ends) / 10) and not has_times
             if _has_start_up(courses) and has_half:
                 return f"[-{n}:]", f"its last {n:,} values"
             return "", "all its values"

@@ -370,7 +370,7 @@ class TableMetrics:
         for parts, rows, ends in _last_rows(table, columns) if at_end else ():
             for name, metric in at_end.items():
                 for part, value in zip(parts, _values(metric, rows, ends), strict=True):
-                    yield part.run.number, name, value
+                    yield part.run.number, name, None if _lacks_column(metric, part) else value
         for name, metric in metrics.items():
             if metric.over_steps:
                 history = RunTables(self._workspace, self._runs, table.name)
@@ -405,6 +405,14 @@ def _may_be_result(config: Mapping[str, Any], details: Mapping[str, Any], name: 
     return is_free and bool(re.fullmatch(r"[\w.]+", name))
 
 
+def _lacks_column(metric: TableMetric, part: Part) -> bool:
+    """Return whether a run has rows without a column of the metric, so that not even a total is known."""
+    table = metric.table
+    if part.is_from_metrics or not part.stored.rows or is_counter(part.run.details, table.name):
+        return False
+    return not set(metric.columns) <= set(table.columns_of(part))
+
+
 def _has_items(table: RunTables, kind: pa.DataType) -> bool:
     """Return whether a column holds a list that `collect.attributes` names, in the table's only row."""
     return table.name == "attributes" and bool(pa.types.is_list(kind))
@@ -414,7 +422,7 @@ def _over_steps(
     metric: TableMetric, history: RunTables, part: Part, last: Part, after_end: str | None
 ) -> float | None:
     """Return a run's value from its collections and final agents, from its first step on."""
-    if metric.over_steps is None or not _has_all_steps(part):
+    if metric.over_steps is None or not _has_all_steps(part) or _lacks_column(metric, part):
         return None
     columns = ["step", *metric.columns]
     n_steps = part.run.details.get("length")

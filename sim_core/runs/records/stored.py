@@ -40,6 +40,8 @@ class ListGroup(NamedTuple):
     """Those of the series that could be the clock of the others."""
     other_axes: Sequence[str] = ()
     """Those that have times too, but with several rows for each."""
+    axes_with_gaps: Sequence[str] = ()
+    """Those that would be an axis, but lack some times."""
     is_ordered: bool = False
     """Whether the items follow each other in time even without a clock, as printed lines do."""
     table: str | None = None
@@ -112,7 +114,14 @@ def is_in_empty(details: Mapping[str, Any], name: str) -> bool:
 def stored_group(group: Mapping[str, Any]) -> dict[str, Any]:
     """Return a `ListGroup` from the model's process for a run's details, with the stored names."""
     given = {key: value for key, value in group.items() if value or key in ("series", "cells")}
-    for key in given.keys() & {"series", "clocks", "other_axes", "cells", "own_clocks"}:
+    for key in given.keys() & {
+        "series",
+        "clocks",
+        "other_axes",
+        "axes_with_gaps",
+        "cells",
+        "own_clocks",
+    }:
         given[key] = list(map(stored_name, given[key]))
     for key, of_value in (("columns", str), ("indexes", stored_name)):
         if key in given:

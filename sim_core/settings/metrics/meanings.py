@@ -121,6 +121,8 @@ class Meanings:
     """For a returned series, the stored name of its clock."""
     axes: Mapping[str, str] = field(default_factory=dict)
     """For a returned series, the stored name of its clock or index. Other series count steps."""
+    unclear_axes: Mapping[str, str] = field(default_factory=dict)
+    """For a returned series without an axis, the list of times that fits it only in part."""
     after_end: str | Mapping[str, str] | None = None
     """The setting `after_end`."""
     figures: Mapping[str, tuple[Drawing, ...]] = field(default_factory=dict)
@@ -356,6 +358,7 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
         lists=frozenset().union(*(each.lists for each in distinct)),
         clocks={name: clock for each in reversed(distinct) for name, clock in each.clocks.items()},
         axes={name: axis for each in reversed(distinct) for name, axis in each.axes.items()},
+        unclear_axes={name: axis for each in distinct for name, axis in each.unclear_axes.items()},
         after_end=next((each.after_end for each in distinct), None),
         reports_length=not distinct or any(each.reports_length for each in distinct),
         figures=next((each.figures for each in distinct), {}),

@@ -2,6 +2,7 @@
 
 from datetime import date
 
+import pandas as pd
 import pytest
 
 from quorumlab.sim_core.model_process.reading.report import Report
@@ -70,3 +71,26 @@ def test_lists_that_are_equally_long_by_chance_are_no_table(winners):
     runs = read(by_chance, {"winners": winners, "waits": [2.0] * 5})
     assert (runs.names, runs.meanings.columns) == (["last(waits)", "other"], set())
     assert runs.values("last(waits)").tolist() == [1, 2]
+
+
+@pytest.mark.parametrize(
+    ("other", "unclear"),
+    [
+        ({"day": [0, 10, 20, 30], "ill": [1, 5, 9]}, {"ill": "day"}),
+        ({"day": [0, None, 20], "ill": [1, 5, 9]}, {"ill": "day"}),
+        ({"day": [5, 0, 3], "ill": [1, 5, 9]}, {}),
+    ],
+)
+def test_times_that_fit_only_some_runs_leave_the_axis_unclear(other, unclear):
+    meanings = read({"day": [0, 10, 20], "ill": [1, 5, 9]}, other).meanings
+    assert (meanings.axes, meanings.unclear_axes) == ({}, unclear)
+
+
+def test_named_index_is_the_axis_beside_a_clock():
+    series = pd.Series([4, 9, 2], index=pd.Index([10, 20, 30], name="age"))
+    assert read({"day": [0, 1, 2], "s": series}).meanings.axes["s"] == "s.age"
+
+
+def test_single_row_has_its_time_as_the_axis_and_as_a_metric():
+    runs = read([{"day": 7, "ill": 3}])
+    assert (runs.meanings.axes["ill"], runs.names) == ("day", ["day", "ill", "other"])

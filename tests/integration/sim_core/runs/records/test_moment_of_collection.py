@@ -198,6 +198,18 @@ def test_arrays_give_the_same_metrics_at_any_length():
     results = quorumlab.load("hamlet")
     assert results.runs[["cash.max", "prices.mean"]].to_numpy().tolist() == [[2, 3], [4, 3], [6, 3]]
     assert [list(each) for each in results.table("attributes")["prices"]] == [[1, 2, 6]] * 3
+    totals = quorumlab.load("hamlet", metrics=["cash.sum"]).runs["cash.sum"]
+    assert totals.fillna(-1).tolist() == [-1, 9, 20]  # with one home, the prices are the agents
+
+
+def test_places_have_no_value_if_the_axis_is_unclear():
+    source = "lambda n=3: {'day': list(range(0, 10 * n, 10)), 'ill': [1, 9, 5]}"
+    write({"short.py": f"f = {source}\n"})
+    sweep = ("-m", "--model", "short.py:f", "parameters.n=3,4", "check_seed=false")
+    ran(*sweep, "experiment.replicates=1", name="short")
+    results = quorumlab.load("short", metrics=["argmax(ill)", "max(ill)"])
+    assert results.runs[["argmax(ill)", "max(ill)"]].fillna(-1).to_numpy().tolist() == [[-1, 9]] * 2
+    assert "argmax(ill) could count rows or day" in str(results.warnings)
 
 
 def test_series_has_its_index_at_any_length():
