@@ -52,6 +52,9 @@ def arguments_of(main: Any, config_name: str | None, options: Values, values: Va
 
 def run_app(main: Any, arguments: list[str]) -> Any:
     """Run an application, and return what its function returns."""
+    # Hydra would compose the configuration twice, the first time only to learn the mode.
+    mode = sys.modules["hydra.types"].RunMode.RUN
+    sys.modules["hydra._internal.hydra"].Hydra.get_mode = lambda *_, **__: mode
     return _launch(main, main.__wrapped__, [*arguments, "hydra.mode=RUN"])[0]
 
 
