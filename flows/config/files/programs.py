@@ -61,18 +61,8 @@ def program_settings(model: str, python: Path | None, source: str) -> dict[str, 
 
 def with_hydra_main(program: str) -> str:
     """Return `FILE.py:NAME` for a file that only calls its one `@hydra.main`, and else the program."""
-    if not (is_script(program) and program.endswith(".py")):
-        return program
-    try:
-        statements = ast.parse((project_folder() / program).read_bytes()).body
-    except OSError, SyntaxError:  # it stays a script or command, whose error says more
-        return program
-    mains = [
-        each.name
-        for each in statements
-        if isinstance(each, ast.FunctionDef)
-        and any(ast.unparse(line).startswith("hydra.main(") for line in each.decorator_list)
-    ]
+    statements = _statements_of(program)
+    mains = _hydra_mains(statements)
     guarded = {
         ast.unparse(line)
         for each in statements
@@ -82,6 +72,37 @@ def with_hydra_main(program: str) -> str:
     if len(mains) == 1 and guarded <= {f"{mains[0]}()", f"sys.exit({mains[0]}())"}:
         return f"{program}:{mains[0]}"
     return program
+
+
+def _statements_of(program: str) -> list[ast.stmt]:
+    """Return the top-level statements of a Python script, and none for another program."""
+    if not (is_script(program) and program.endswith(".py")):
+        return []
+    try:
+        return ast.parse((project_folder() / program).read_bytes()).body
+    except OSError, SyntaxError:  # it stays a script or command, whose error says more
+        return []
+
+
+def _hydra_mains(statements: list[ast.stmt]) -> list[str]:
+    return [
+        each.name
+        for each in statements
+        if isinstance(each, ast.FunctionDef)
+        and any(ast.unparse(line).startswith("hydra.main(") for line in each.decorator_list)
+    ]
+
+
+def _refuse_application_as_script(program: str) -> None:
+    """Refuse a script with `@hydra.main`. Its parameters and seed would miss the configuration."""
+    if mains := _hydra_mains(_statements_of(program)):
+        choices = " or ".join(f"--model {program}:{name}" for name in mains)
+        raise ConfigurationError(
+            f"{program} is a Hydra application that does more than call one function. Name the "
+            f'function: {choices}. The lines under `if __name__ == "__main__":` then do not run, so '
+            "move any that the function needs above that `if`",
+            key="program",
+        )
 
 
 def _needs_a_shell(command: str) -> bool:
@@ -110,11 +131,13 @@ def located(values: Mapping[str, Any]) -> dict[str, str]:
     in a private copy of the project.
 
     Raises:
-        ConfigurationError: the program's file does not exist.
+        ConfigurationError: the program's file does not exist, or needs the name of its function.
     """
     paths = {}
     program = values.get("program")
     program = with_hydra_main(program) if isinstance(program, str) else program
+    if isinstance(program, str) and not (values.get("parameter_file") or values.get("templates")):
+        _refuse_application_as_script(program)
     python = values.get("python")
     if isinstance(program, str) and (parts := parts_of(program)) and parts[0].endswith(".py"):
         file = project_folder() / Path(parts[0]).expanduser()

@@ -25,6 +25,18 @@ FILES = {
         if __name__ == "__main__":
             main()
     """,
+    "timed.py": """
+        import hydra
+
+        @hydra.main(version_base=None, config_path="cfg", config_name="main")
+        def train(cfg):
+            factor = 1
+            print(f"y: {factor + 10 * cfg.factor}")
+
+        if __name__ == "__main__":
+            print("starting")
+            train()
+    """,
     "plain.py": "def f(rule=None): return 1",
     "cfg/main.yaml": "{defaults: [_self_, rule: add, db@source: lite], seed: 0, factor: 1, tag: ''}",
     "cfg/open.yaml": "{defaults: [_self_, rule: '???', db@source: lite], seed: 0, factor: 1, tag: ''}",
@@ -153,6 +165,13 @@ def test_advice_about_the_applications_own_sweep_leads_to_its_runs():
 def test_override_that_does_not_fit_is_refused_before_any_run(words, message):
     done = attempt("--model", "app.py", *words.split())
     assert (done.code, message in done.err) == (2, True), done
+
+
+def test_application_with_further_lines_is_not_run_as_a_script_with_constants():
+    done = attempt("--model", "timed.py", "parameters.factor=2", *ONCE)
+    advice = "--model timed.py:train"
+    assert (done.code, advice in done.err) == (2, True), done
+    assert ran(*advice.split(), "parameters.factor=2", *ONCE).values("y") == [21]
 
 
 def test_config_name_is_refused_for_another_model():
