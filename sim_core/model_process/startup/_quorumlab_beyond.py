@@ -24,7 +24,7 @@ import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
     from typing import Any
 
 if TYPE_CHECKING or __package__:
@@ -61,8 +61,10 @@ LIKE_PROGRAMS = frozenset((
 """Modules that can connect unobserved, but are mostly loaded for local work. They count as programs."""
 STARTS_THE_MODEL = "quorumlab_worker.kinds.commands"
 """The module that starts a model which is a command or a program."""
-CONNECTS = ("socket.connect", "socket.sendto", "http.client.send")
-"""The last shows a request for data over a connection that was opened only for logging."""
+USES_STORE = "quorumlab.use_store"
+"""The event for a call to MLflow's SQLite file, which counts as a server. It has the calling frame."""
+CONNECTS = ("socket.connect", "socket.sendto", "http.client.send", USES_STORE)
+"""The last two show a request for data over a connection that was opened only for logging."""
 LOGGING_OF_MLFLOW = ("log_", "set_", "create_", "start_run", "end_run", "get_experiment")
 """The names of MLflow's functions that bring no data begin like this."""
 
@@ -149,17 +151,28 @@ def may_bring_data(frame: Any) -> bool:
     return not (is_internal or is_known or use.is_called_by_quorumlab(frame) or _only_logs(frame))
 
 
+def is_for_store_of_mlflow(frame: Any) -> bool:
+    """Return whether libraries act for a store of MLflow."""
+    return any(use.module_of(each).startswith("mlflow.store.") for each in _library_frames(frame))
+
+
 def _only_logs(frame: Any) -> bool:
     """Return whether libraries act for one of MLflow's logging functions."""
+    return any(
+        use.module_of(each).startswith("mlflow.tracking.")
+        and each.f_code.co_name.startswith(LOGGING_OF_MLFLOW)
+        for each in _library_frames(frame)
+    )
+
+
+def _library_frames(frame: Any) -> Iterator[Any]:
+    """Yield a frame and its callers, as far as they belong to libraries."""
     while frame and (
         _is_of_library(frame.f_code.co_filename)
         or frame.f_code.co_filename.startswith((*use.STANDARD_FOLDERS, "<"))
     ):
-        is_of_tracking = use.module_of(frame).startswith("mlflow.tracking.")
-        if is_of_tracking and frame.f_code.co_name.startswith(LOGGING_OF_MLFLOW):
-            return True
+        yield frame
         frame = frame.f_back
-    return False
 
 
 def _is_of_library(file: str) -> bool:

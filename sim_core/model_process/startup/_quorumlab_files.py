@@ -228,7 +228,7 @@ class Watch:
             self._on_compiled_code(event, arguments[0], sys._getframe().f_back)
 
     def _on_reaching_out(self, event: str, arguments: tuple[Any, ...], frame: Any) -> None:
-        if beyond.may_bring_data(frame):
+        if beyond.may_bring_data(arguments[0] if event == beyond.USES_STORE else frame):
             self.note(use.REACHES_OUT, beyond.SERVER if event in beyond.CONNECTS else "")
         if event in ("os.system", "subprocess.Popen"):
             for name in beyond.names_in_command(arguments[0 if event == "os.system" else 1]):
@@ -280,7 +280,11 @@ class Watch:
             name = os.fsdecode(file)
             if name.startswith("file:"):
                 name = name[len("file:") :].partition("?")[0]
-            if os.path.isfile(name):
+            if event == "sqlite3.connect" and beyond.is_for_store_of_mlflow(frame):
+                self._note_access(
+                    name, os.O_WRONLY | os.O_APPEND
+                )  # a log, which all runs may share
+            elif os.path.isfile(name):
                 self._note_access(name, os.O_RDONLY)
             elif event == "sqlite3.connect" and name != ":memory:":
                 self.note(MISS, links.lasting_path(name, self.top))

@@ -18,7 +18,7 @@ import importlib
 import os
 import sys
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +29,7 @@ ARTIFACTS_FOLDER = "mlflow_artifacts"
 SCHEMES_OF_SERVERS = ("http:", "https:", "databricks")
 IMPORTED_BY_FIRST_CALL = ("sqlalchemy", "IPython")
 """Imported with MLflow, since they would cost each run's fork half a second."""
+MAX_WAIT_SECONDS = 600
 HIDDEN_RUNS = (
     "the model searches MLflow's earlier runs in {}. A store in the project is empty for each run, and "
     "so is any store in a trial, check or replay. Export what the model needs to a file"
@@ -117,12 +118,33 @@ def _replace_stores(registry: Any, new_store: Callable[[str], Any]) -> None:
         VALUE_LOG.is_used = True
         uri = str(store_uri or sys.modules["mlflow"].get_tracking_uri())
         if VALUE_LOG.may_send and not _is_in_private_copy(uri):
-            return original(self, store_uri, *arguments, **keywords)
+            if not uri.startswith("sqlite:///"):
+                return original(self, store_uri, *arguments, **keywords)
+            sys.audit("quorumlab.use_store", sys._getframe(1))  # noqa: SLF001 - for `USES_STORE`
+            with _one_run_at_a_time():
+                return original(self, store_uri, *arguments, **keywords)
         if registry not in STAND_INS:
             STAND_INS[registry] = _with_file_stores_allowed(new_store, uri)
         return STAND_INS[registry]
 
     registry.get_store = get_store
+
+
+@contextlib.contextmanager
+def _one_run_at_a_time() -> Iterator[None]:
+    """Let runs take turns to open a database. If two create its tables at once, they ruin it.
+
+    SQLite's own lock works on all systems, and ends with its process.
+    """
+    import sqlite3
+
+    folder = Path(os.environ["QUORUMLAB_WRITER"]).parent
+    folder.mkdir(parents=True, exist_ok=True)
+    with contextlib.closing(
+        sqlite3.connect(folder / "mlflow.lock", timeout=MAX_WAIT_SECONDS)
+    ) as lock:
+        lock.execute("BEGIN EXCLUSIVE")
+        yield
 
 
 def _path_of_store(uri: str) -> str | None:

@@ -47,7 +47,7 @@ from quorumlab.sim_core.user_models.process.shared_writing import (
     expect_no_other_writer,
     expect_steady_inputs,
 )
-from quorumlab.sim_core.versions.fingerprints import TOO_MANY
+from quorumlab.sim_core.versions.fingerprints import SQLITE, TOO_MANY
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.private_copy.collection import collect_outputs
 from quorumlab.sim_core.versions.private_copy.manifest import Opened, RunInputs
@@ -216,10 +216,12 @@ class RunFolder:
         return files
 
     def appended_in_place(self, opened: Opened) -> list[str]:
-        """Return the files outside the private copy that the run has appended to."""
-        shared = (
-            path for path in map(Path, opened.appended) if not self._checkout.is_private(path)
-        )
+        """Return the files outside the private copy that a repetition would append to again.
+
+        A database is a store of MLflow, to which a repetition sends nothing.
+        """
+        files = (path for path in map(Path, opened.appended) if path.suffix not in SQLITE)
+        shared = (path for path in files if not self._checkout.is_private(path))
         return sorted(str(self._checkout.original(path)) for path in shared)
 
     def _note_inputs(self, opened: Opened, written: Sequence[Path]) -> None:

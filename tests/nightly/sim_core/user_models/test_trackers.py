@@ -117,6 +117,21 @@ def test_server_gets_each_run_once_and_no_trial_check_or_replay(tmp_path):
     assert all(each["details"]["uses_server"] for each in reading.runs)
 
 
+def test_runs_share_a_new_database_outside_the_project(tmp_path):
+    address = f"sqlite:///{(tmp_path / 'store.db').as_posix()}"
+    write({"m.py": ON_A_SERVER.format(address=address)})
+    first = ran("--model", "m.py:train", SEEDS, "executor=processes")
+    assert first.warnings == []
+    assert any(each["details"].get("reproducible") for each in first.runs)
+    assert "(1 reused)" in ran("--model", "m.py:train", "experiment.seeds=[1,3]").said
+    client = MlflowClient(address)
+    sent = client.search_runs([client.get_experiment_by_name("ours").experiment_id])
+    draws = [random.Random(seed).random() for seed in (1, 2, 3)]
+    assert sorted(each.data.metrics["draw"] for each in sent) == sorted(draws)
+    reading = ran("--model", "m.py:train", SEEDS, "parameters.reads=true", "check_seed=false")
+    assert all(each["details"]["uses_server"] for each in reading.runs)
+
+
 def test_stepped_model_keeps_its_log_through_a_checkpoint():
     write({"m.py": STEPPED})
     settings = "--model", "m.py:Town", SEEDS, "checkpoint.every=5"
