@@ -298,9 +298,7 @@ class TimeCourses:
         ):
             y_axis = replace(y_axis, least=-math.inf)
         y_axis = replace(y_axis, has_zero=is_total and y_axis.scale == "linear")
-        across = (
-            source.words.result(self._clock) if self._clock else source.words.time(source.time.unit)
-        )
+        across = self._axis_name()
         sizes = np.array([size for course in courses for size in course.sizes])
         on_marks = self._on_marks(has_intervals=has_intervals)
         on_runs = runs_per_point(sizes)
@@ -349,7 +347,19 @@ class TimeCourses:
             named_steps=tuple((time_at(step), named[step]) for step in shown),
             has_unit=source.time.unit != STEP,
         )
-        return with_lines(table, subject, self._runs, courses) if self._has_runs else table
+        if not self._has_runs:
+            return table
+        table = with_lines(table, subject, self._runs, courses)
+        return table if table.run_rows is not None or rows["value"].notna().any() else None
+
+    def _axis_name(self) -> str:
+        """Return the words for the time axis. The index `loss.step` of a series is just `step`."""
+        source = self._subject.source
+        if self._clock is None:
+            return source.words.time(source.time.unit)
+        series, _, index = self._clock.rpartition(".")
+        is_plain = series in self._used and source.words.title_of_result(self._clock) is None
+        return source.words.result(index if is_plain else self._clock)
 
     def _on_clock(self, n_times: int) -> Iterator[str]:
         runs = self._runs

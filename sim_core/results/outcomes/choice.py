@@ -406,7 +406,8 @@ class _Chooser:
             for each in late
         ):
             yield "A run that has ended counts with its final value in the mean of later steps."
-        if clocks := dict.fromkeys(map(own_name, self._meanings.clocks.values())):
+        of_series = self._meanings.clocks.items()  # an index is named like `loss.step`
+        if clocks := dict.fromkeys(own_name(c).removeprefix(f"{name}.") for name, c in of_series):
             yield f"The time axis is the model's {joined(clocks)}."
 
     def _with_roles(self, outcomes: Sequence[Outcome], table: _Table) -> list[Outcome]:

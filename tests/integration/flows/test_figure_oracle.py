@@ -94,3 +94,8 @@ def test_oracle_notices_spoilt_pictures(tmp_path):
     first.set_ylabel("very long " * 20)
     found = rules("Matplotlib", (figure, caption))
     assert found >= {"missing line", "mark is outside its panel", "text is cut off"}
+
+
+def test_single_runs_relative_to_a_control_without_a_mean_are_refused(tmp_path):
+    (verdict,) = try_study(20270110001, tmp_path, numbers=[9], with_csv=False)
+    assert (verdict.mismatches, verdict.drawn) == ([], {})

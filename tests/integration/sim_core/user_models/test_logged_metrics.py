@@ -99,6 +99,7 @@ def test_mlflow_gives_series_with_their_steps_and_needs_no_database(isolation):
         assert curve(results, "loss", seed) == {step: rng.random() for step in range(0, 50, 10)}
         assert curve(results, "eval/return", seed) == {15: seed * 15, 45: seed * 45}
         assert curve(results, "unstepped", seed) == {0: 3, 1: 2, 2: 1}
+    assert results.figure(x="loss.step", y="loss").axes[0].get_xlabel() == "step"
     assert list(results.runs["accuracy"]) == [0.25, 0.5]
     assert list(results.runs["peak"]) == [45, 90]
     assert "learning rate" not in results.runs
