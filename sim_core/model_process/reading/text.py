@@ -318,7 +318,7 @@ class ResultFile:
             raise Unusable(
                 f"{key}: the run wrote {len(written) or 'no'} such files. Name exactly one file, "
                 "relative to the project's folder. Use * and ** for file names and folders that "
-                "vary"
+                f"vary, as in 'collect.file=\"**/{Path(self.pattern).name}\"'"
             )
         (path,) = written
         if path.stat().st_size > MAX_TEXT_BYTES:
