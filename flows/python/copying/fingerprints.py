@@ -21,6 +21,7 @@ from functools import cached_property
 from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
+from quorumlab.flows.python.copying import draft
 from quorumlab.flows.python.copying.cell_source import tree_of
 from quorumlab.flows.python.copying.cells import is_source_of
 from quorumlab.flows.python.imported.bytecode import (
@@ -188,7 +189,7 @@ def _parts_of_code(value: Any, script: str) -> list[object]:
     if isinstance(value, ModuleType):
         return [value.__name__]
     if isinstance(value, type):
-        is_imported = value.__module__ != script and "<" not in value.__qualname__
+        is_imported = value.__module__ not in (script, draft.NAME) and "<" not in value.__qualname__
         return [value.__module__ if is_imported else "", *(base.__name__ for base in value.__mro__)]
     if isinstance(value, FunctionType):
         return _parts_of_function(value, script)
