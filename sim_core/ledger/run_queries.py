@@ -42,7 +42,7 @@ def may_have_detail(key: str) -> ColumnElement[bool]:
 
 
 def has_error(text: str) -> ColumnElement[bool]:
-    """Return the condition that a run's error contains a text."""
+    """Return the condition that a run's error contains a string."""
     return OWN_COLUMNS["error"].contains(text, autoescape=True)
 
 

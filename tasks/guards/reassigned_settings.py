@@ -15,7 +15,7 @@ from quorumlab.tasks.session import Session
 
 
 def expect_swept_settings_kept(session: Session) -> None:
-    """Check the stored runs of an experiment. Call it within `refusing_shared_seeds`.
+    """Check the stored runs of an experiment. Call it within `quarantine_on_refusal`.
 
     Raises:
         ConfigurationError: a run has replaced a setting in which the runs differ.

@@ -10,19 +10,14 @@ are quarantined in this experiment only, since each of them is right as a single
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.project import Project
-from quorumlab.sim_core.model_interface.reassigned import REASSIGNED
 from quorumlab.sim_core.model_interface.registry import load_model, stored_model
 from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, SHARED_SEED, PointSeeds, is_factor
 from quorumlab.sim_core.results.stored_runs import seeds_of_points
 from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
-from quorumlab.sim_core.runs.run_row import REFUSED, State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.tasks.session import Session
 
@@ -54,7 +49,7 @@ def expect_own_seeds_ahead(config: ExperimentConfig, plan: Plan) -> None:
 
 
 def expect_own_seeds(session: Session, *, is_complete: bool) -> None:
-    """Check that the stored runs of an experiment share no seed. Call it within `refusing_shared_seeds`.
+    """Check that the stored runs of an experiment share no seed. Call it within `quarantine_on_refusal`.
 
     Raises:
         ConfigurationError: they do.
@@ -82,17 +77,3 @@ class SeedWatch:
         if n_executed >= self._due and (has_own_seeds or self._due == ENOUGH_RUNS):
             self._due = 2 * n_executed
             expect_own_seeds(self._session, is_complete=False)
-
-
-@contextmanager
-def refusing_shared_seeds(session: Session) -> Iterator[None]:
-    """If the block refuses a shared seed or a replaced setting, see to it that no reader takes the runs for valid."""
-    try:
-        yield
-    except ConfigurationError as error:
-        if error.code in (SHARED_SEED, REASSIGNED):
-            ledger = session.ledger
-            rows = ledger.runs_of(session.name, begun_only=True)
-            ledger.quarantine(session.name, {row.id: f"{REFUSED}{error}" for row in rows})
-            ledger.set_experiment(session.name, state=State.FAILED)
-        raise

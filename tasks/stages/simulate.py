@@ -59,7 +59,8 @@ from quorumlab.tasks.execution.simulating.batch_context import BatchContext
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.executors.open_executor import describe_start, open_executor
 from quorumlab.tasks.guards.large_data import DataWatch
-from quorumlab.tasks.guards.shared_seeds import SeedWatch, refusing_shared_seeds
+from quorumlab.tasks.guards.quarantine import quarantine_on_refusal
+from quorumlab.tasks.guards.shared_seeds import SeedWatch
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.outcome import SimulationEffort
@@ -105,7 +106,7 @@ def simulate(
     executed: list[int] = []  # the number of executed runs in each round
     is_seed_checked = False
     stages = orchestrator or Orchestrator()
-    with refusing_shared_seeds(session), contextlib.ExitStack() as stack:
+    with quarantine_on_refusal(session), contextlib.ExitStack() as stack:
         for round_plan in rounds(session, plan, lambda: sum(executed)):
             first_runs = FirstRuns(session, round_plan)
             is_once = first_runs.drop_copies()

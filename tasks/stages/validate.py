@@ -26,8 +26,10 @@ from quorumlab.sim_core.model_interface.rules import CHAIN
 from quorumlab.sim_core.runs.run_row import DESCRIBED, RunRow, State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.tasks.guards.quarantine import quarantine_on_refusal
 from quorumlab.tasks.guards.reassigned_settings import expect_swept_settings_kept
-from quorumlab.tasks.guards.shared_seeds import expect_own_seeds, refusing_shared_seeds
+from quorumlab.tasks.guards.shared_seeds import expect_own_seeds
+from quorumlab.tasks.guards.side_effects import check_read_only_reporters
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import has_suites
@@ -43,11 +45,13 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
             stage depends on `simulate`.
 
     Raises:
-        ConfigurationError: the replicates share a seed, or the model has replaced a swept setting.
+        ConfigurationError: the replicates share a seed, the model has replaced a swept setting, or a
+            reporter changes the model.
     """
-    with refusing_shared_seeds(session):
+    with quarantine_on_refusal(session):
         expect_own_seeds(session, is_complete=True)
         expect_swept_settings_kept(session)
+        check_read_only_reporters(session)
     del effort
     if session.config.validation.mode == "off":
         return None

@@ -128,7 +128,7 @@ class CollectSection(Frozen):
     keep: Added[Texts | None] = None
     """The arrays, large dictionaries and data frames from `step()` or `metrics()` that each run
     stores, such as `[grid]`, or `[]` for none. By default, runs store all of them, and quorumlab
-    refuses an experiment if its trial shows that they would take over 1 GB."""
+    stops an experiment if its first runs show that they would take over 1 GB."""
 
 
 def _as_gpus(gpus: float) -> float:

@@ -17,7 +17,8 @@ reporters too. For example, with
 the two repeats end with different generators. The run is then repeated with each reporter alone, and
 the error names `sampled_wealth`. A value that also differs between runs without reporters, such as a
 measured time, is left out, and all others are still compared. The other runs of that experiment are
-stored by then, so later experiments with the same code are refused, and cannot reuse them.
+stored by then. They are quarantined (`tasks/guards/side_effects.py`), and later experiments with the same
+code are refused, and so cannot reuse them.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, RunTimeout
+from quorumlab.sim_core.model_interface.side_effects import SIDE_EFFECT
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import REPORTERS_KEY, Values
@@ -48,7 +50,6 @@ COMPARED_SECONDS = 1.0
 CONFIRMATIONS = 4
 """How often a difference must recur. A value that varies by itself may take only two values."""
 COURSE = "the generators and the number of steps"
-EFFECT = "draws random numbers or changes the model"
 READ_ONLY = (
     "Make it read-only: use sorted(items) for items.sort(), and a generator of its own such as "
     "random.Random(0)"
@@ -76,9 +77,9 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
 
     version = loaded.checkout.version
     if settings.check_seed and (
-        name := code_hash.experiment_that_failed(version, settings, EFFECT)
+        name := code_hash.experiment_that_failed(version, settings, SIDE_EFFECT)
     ):
-        return f"a reporter {EFFECT}, as the experiment {name} has shown. {READ_ONLY}"
+        return f"a reporter {SIDE_EFFECT}, as the experiment {name} has shown. {READ_ONLY}"
     if not settings.intervention and code_hash.has_tried_reporters(version, settings):
         return None
     try:
@@ -165,7 +166,7 @@ def effects_of_reporters(
     culprits = names if len(names) == 1 else list(filter(has_effect_alone, names))
     which = " and ".join(culprits) or " or ".join(names)
     raise ModelFailed(
-        f"{REPORTERS_KEY}: calling {which} {EFFECT}, so the "
+        f"{REPORTERS_KEY}: calling {which} {SIDE_EFFECT}, so the "
         f"results would not be the model's own. {READ_ONLY}"
     )
 

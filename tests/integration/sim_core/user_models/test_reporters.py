@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import quorumlab
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.deployed.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
@@ -206,7 +207,10 @@ def test_runs_of_a_reporter_with_an_effect_at_one_point_are_not_reused(tmp_path,
     drains = "def seen(model):\n    model.level -= model.day == 5 and model.inflow == 2\n    return model.level"
     write({"m.py": LATE, "r.py": drains})
     words = ("--model", "m.py:Tank", "collect.reporters=r.py", STEPS, "experiment.replicates=1")
-    assert attempt("-m", *words, "parameters.inflow=1,2", "experiment.name=both").code == 1
+    both = attempt("-m", *words, "parameters.inflow=1,2", "experiment.name=both")
+    assert (both.code, "calling seen draws random numbers or changes" in both.err) == (2, True)
+    assert "level" not in both.out
+    assert quorumlab.load("both").means["level"].isna().all()
     refused = attempt(*words, "parameters.inflow=1")
     assert (refused.code, "as the experiment both has shown" in refused.err) == (2, True)
     write({"r.py": "def seen(model):\n    return model.level"})
