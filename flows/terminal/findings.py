@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import replace
 
 from rich.console import Console, Group, RenderableType
 from rich.table import Table
@@ -29,30 +28,6 @@ FEWEST_LINES = 8
 """The minimum number of lines allowed for the table that illustrates an answer."""
 MOST_LINES = 23
 """The maximum number of lines allowed for the table that illustrates an answer."""
-MAX_SENTENCES = 3
-"""An answer with more sentences than this is summarised in a table."""
-MAX_CLAIMS = 5
-"""An answer with more claims than this is summarised in a table, which is faster to read.
-
-A claim is a part of a sentence, such as "rises with speed".
-"""
-
-
-def in_short(found: Findings) -> Findings:
-    """Shorten findings for the final output of a command.
-
-    Most sentences about outcomes are replaced by a table. The first sentence is kept, and so is
-    every sentence that has a caution or names a best point.
-    """
-    statements = found.answer.statements
-    n_claims = sum(statement.n_claims for statement in statements)
-    is_short = len(statements) <= MAX_SENTENCES and n_claims <= MAX_CLAIMS
-    table = None if is_short or found.shapes is None else found.shapes()
-    if table is None:
-        return found
-    in_table = table.columns[0].values[1:]
-    kept = [s for s in statements if s.metric not in in_table or s.cautions or s.points]
-    return replace(found, answer=replace(found.answer, statements=tuple(kept)), glance=table)
 
 
 def show_findings(

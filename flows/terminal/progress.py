@@ -38,7 +38,6 @@ from quorumlab.flows.terminal.findings import (
     MOST_LINES,
     SCREEN_LINES,
     TEXT_LINES,
-    in_short,
     show_findings,
     show_warning,
 )
@@ -340,7 +339,7 @@ class Terminal(ProgressListener):
         """Print the results, the answer and the warnings."""
         self._has_answered = True
         self.display.show(None)
-        findings = in_short(outcome.conclusion)
+        findings = outcome.conclusion
         notes = (
             note
             for note in findings.answer.notes

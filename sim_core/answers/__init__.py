@@ -35,8 +35,4 @@ For example, this is all that a new kind of study must return to appear in every
     Findings(Answer("When is the queue too long?", (Statement("From a rate of 0.9 on"),), ()))
 
 `tests/integration/flows/test_new_method.py` adds a kind of study in that way.
-
-A sweep of one factor keeps its sentences and its table of means. Each of those sentences is one
-line, and the table shows the whole curve. Only with several factors does a table of shapes replace
-sentences. A sentence with a caution is never replaced, even if the screen then has more than three.
 """

@@ -47,8 +47,8 @@ from quorumlab.sim_core.answers.further import (
 )
 from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.statements import Answer, Claim, Statement, said_once, stated
-from quorumlab.sim_core.answers.sweeps import sentences
-from quorumlab.sim_core.answers.sweeps.answer import answer_of_sweep, of_response, of_view
+from quorumlab.sim_core.answers.sweeps.answer import answer_of_sweep, of_view
+from quorumlab.sim_core.answers.sweeps.as_drawn import usual_view_of
 from quorumlab.sim_core.inference.caution_kinds import Circumstance
 from quorumlab.sim_core.inference.comparison import Comparison, most_significant
 from quorumlab.sim_core.inference.differences import SignificanceTest
@@ -114,9 +114,8 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS, names: Names = PLAIN) -
             if response.metric in [*report.best][:1] and response.shown
         ]
         for response in ranked:
-            statements += [of_view(view, "", names) for view in report.views_of(response)] or [
-                of_response(sweep, response, sentences.on_response(sweep, response), names)
-            ]
+            for view in report.views_of(response) or [usual_view_of(sweep, response)]:
+                statements += of_view(view, "", names)
     statements += [statement_of(finding, names) for finding in _by_metric(findings, report)]
     is_part = len(comparisons) < len(report.verdicts.comparisons)
     omitted = [comparison for comparison in reported if comparison not in findings]

@@ -12,7 +12,6 @@ can also give short forms:
     `answer`    `headline`, from `short_answer`
     `tables`    `overview`, from `short_tables`
     `figures`   `glance`, a table for outputs without pictures
-    `answer`    `shapes`, a table for most statements on a sweep
 
 `tables` is a function of `Names`, because the terminal shows the names from the code, and the report
 the study's titles. `figures` and `views` are functions, because the libraries that draw are slow to import,
@@ -99,8 +98,6 @@ class Findings:
     """The first figure as a table, for outputs without pictures. It replaces the first of the `overview`."""
     views: Callable[[], Views] | None = None
     """Makes the charts whose metric and axes the reader chooses."""
-    shapes: Callable[[], ReportTable | None] | None = None
-    """Makes a table that can stand for the statements whose `metric` names one of its rows."""
 
     @property
     def headline(self) -> Sequence[Statement]:

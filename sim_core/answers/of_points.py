@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.answer import answer_of
@@ -30,7 +30,6 @@ from quorumlab.sim_core.answers.point_tables import (
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.sweeps.answer import leading_view
 from quorumlab.sim_core.answers.sweeps.as_drawn import with_views
-from quorumlab.sim_core.answers.sweeps.shapes_table import shapes_table
 from quorumlab.sim_core.answers.sweeps.tables import effects_table, glance_at_view
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import UserError
@@ -178,9 +177,6 @@ def findings_of_points(
         short_answer=answer.statements[:MAX_LEADING] if report and report.is_sweep else (),
         short_tables=overview,
         glance=glance,
-        shapes=partial(shapes_table, sweep, report.views)
-        if report and sweep and report.is_sweep
-        else None,
         views=views if layout.factors and runs.names else None,
     )
 

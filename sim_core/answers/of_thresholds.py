@@ -65,13 +65,17 @@ def statement_of(boundary: Boundary) -> Statement:
     subject = _subject(boundary)
     if len(boundary.lines) > MAX_IN_A_SENTENCE:
         return Statement(_summary(boundary), caution, subject)
-    lines = sorted(boundary.lines, key=lambda line: not line.crossings)
+    lines = [line for line in boundary.lines if line.crossings]
     parts = []
     for line, previous in zip(lines, [None, *lines], strict=False):
         is_alike = previous is not None and _directions(previous) == _directions(line)
         is_short = is_alike and len(line.crossings) == 1
         words = f"at {with_interval(line.crossings[0])}" if is_short else _finding(boundary, line)
         parts.append((Clause(words + where_of(boundary, line)),))
+    by_side: dict[str, list[Line]] = {}
+    for line in (line for line in boundary.lines if not line.crossings):
+        by_side.setdefault(_side(boundary, line), []).append(line)
+    parts += [(Clause(side + where_of(boundary, *own)),) for side, own in by_side.items()]
     clauses = preceded(subject, separated(parts, ";"))
     return Statement(text_of(clauses), caution, subject, clauses=clauses)
 
@@ -99,10 +103,17 @@ def progress_of(boundary: Boundary) -> str:
     return f"{boundary.name} is at {_cells(widest)[1]}{more}"
 
 
-def where_of(boundary: Boundary, line: Line) -> str:
-    """Return the words that name a line, after a space."""
-    values = (f"{f.short_name} is {f.text(line.values[f.name])}" for f in boundary.others)
-    return f" where {' and '.join(values)}" if boundary.others else ""
+def where_of(boundary: Boundary, *lines: Line) -> str:
+    """Return the words that name some lines, after a space."""
+    if len(boundary.others) == 1:
+        (factor,) = boundary.others
+        values = joined((factor.text(line.values[factor.name]) for line in lines), last=" or ")
+        return f" where {factor.short_name} is {values}"
+    conditions = (
+        " and ".join(f"{f.short_name} is {f.text(line.values[f.name])}" for f in boundary.others)
+        for line in lines
+    )
+    return f" where {', or where '.join(conditions)}" if boundary.others else ""
 
 
 def with_interval(crossing: Crossing) -> str:
@@ -165,8 +176,6 @@ def _directions(line: Line) -> list[bool]:
 
 
 def _finding(boundary: Boundary, line: Line) -> str:
-    if not line.crossings:
-        return _side(boundary, line)
     first, *later = line.crossings
     parts = [
         f"{VERBS[first.is_rising]} {_target(boundary)} at {boundary.x_name} {with_interval(first)}"

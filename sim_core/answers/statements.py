@@ -114,12 +114,8 @@ class Statement(NamedTuple):
     """The start of the aside, if that refers to an earlier caution."""
     cautions: tuple[Caveat, ...] = ()
     """The parts of `caution`, where they are known."""
-    metric: str = ""
-    """The outcome, if the statement describes its dependence on the factors of a sweep."""
     clauses: Clauses = ()
-    """The parts of such a claim."""
-    n_claims: int = 1
-    """How many things the claim says, such as "rises with speed"."""
+    """The parts of a long claim."""
 
     def continued(self, text: str) -> Statement:
         """Return the statement with a text at the end of its claim."""
@@ -196,4 +192,4 @@ def _referring(statement: Statement, reference: str, to: Caveat | None = None) -
     aside, named = (f"{reference}: {to.gist}", to.points) if to else (reference, ())
     claim = Claim(statement.claim, statement.points + named, aside)
     shortened = stated(claim, (), statement.lead, statement.verdict)
-    return shortened._replace(reference=reference, n_claims=statement.n_claims)
+    return shortened._replace(reference=reference)

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
 from quorumlab.sim_core.figures.tables.arrangement import MAX_PANELS
-from quorumlab.sim_core.figures.tables.table import Kind
 from quorumlab.sim_core.inference.sweeps.effect import MAX_CURVES
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import varying_axes
+
+if TYPE_CHECKING:  # it imports pandas
+    from quorumlab.sim_core.figures.tables.table import Kind
 
 MAX_ALL_PANELS = 16
 
@@ -29,8 +31,11 @@ class View(NamedTuple):
     panels: tuple[int, ...] = ()
 
 
-def usual_view(layout: Layout, metric: str, axes: Sequence[int]) -> View:
-    """Return the view that shows a metric best. `axes` are the factors, the strongest first."""
+def usual_view(layout: Layout, metric: str, axes: Sequence[int], n_metrics: int = 1) -> View:
+    """Return the view that shows a metric best. `axes` are the factors, the strongest first.
+
+    If the figure has several metrics, each takes a panel, which leaves less room for factors.
+    """
     x, *others = axes
     if not layout.is_grid:
         return View(metric, "scatter", x)
@@ -43,6 +48,8 @@ def usual_view(layout: Layout, metric: str, axes: Sequence[int]) -> View:
         n_panels = math.prod(sizes[panel] for panel in (*panels, axis))
         if len(panels) < 2 and n_panels <= MAX_ALL_PANELS:
             panels.append(axis)
+    if n_metrics > 1:
+        panels = [axis for axis in panels[:1] if sizes[axis] * n_metrics <= MAX_PANELS]
     is_map = has_map(layout) and others and sizes[others[0]] > MAX_CURVES
     return View(metric, "map" if is_map else "curves", x, next(iter(others), None), tuple(panels))
 

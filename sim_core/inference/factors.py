@@ -143,10 +143,6 @@ class Factor:
         """The name in a sentence, such as `rate` for `cfg.rate`."""
         return self.names.short(self.name)
 
-    def at(self, value: Any) -> str:
-        """Return the words that place a result at a value, such as `at 3` or `in burnt`."""
-        return f"{'in' if self.is_of_parts else 'at'} {self.text(value)}"
-
     @property
     def heading(self) -> str:
         """The words for the factor on an axis or above a legend."""

@@ -130,10 +130,10 @@ class Report:
     names: FactorNames = field(default=PLAIN_NAMES, repr=False, compare=False)
     """The names that sentences give to factors and uncertain inputs."""
     views: tuple[View, ...] = field(default=(), repr=False, compare=False)
-    """The outcomes that the study's figures show otherwise than `sweep` has them."""
+    """The outcomes as the study's figures show them."""
 
     def views_of(self, response: Response) -> list[View]:
-        """Return the views that stand for an outcome of the `sweep`. Most outcomes have none."""
+        """Return the views that stand for an outcome of the `sweep`. Without a figure, it has none."""
         return [view for view in self.views if view.response.metric == response.metric]
 
     @property

@@ -186,6 +186,7 @@ def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
         is_log = figure.has_log if figure.kind == "ecdf" else "y" in figure.log
         for name in figure.y:
             drawing = Drawing(
+                figure,
                 name,
                 STEP if figure.is_over_steps else figure.x,
                 factors,

@@ -53,15 +53,7 @@ def of_ranking(ranking: Ranking, names: Names) -> Statement:
     claim = Claim(lead + end.text, (ranking.standings[0].label, *end.points))
     is_clear = len(ranking.best) == 1 and not ranking.cautions
     caveats = caveats_of(ranking.cautions, names)
-    statement = stated(claim, caveats, lead, Verdict.BETTER if is_clear else None)
-    return statement._replace(n_claims=2 if _has_reservation(ranking.decision) else 1)
-
-
-def _has_reservation(decision: Decision) -> bool:
-    """Return whether the end of the sentence is a claim of its own, which limits the lead."""
-    if decision.ending in (Ending.OPEN, Ending.SELECTION, Ending.OVER_DRAWS):
-        return bool(decision.rivals)
-    return decision.ending in (Ending.NONE_RULED_OUT, *UNTESTED)
+    return stated(claim, caveats, lead, Verdict.BETTER if is_clear else None)
 
 
 def _lead(ranking: Ranking, names: Names) -> str:

@@ -85,7 +85,6 @@ def _outcomes(source: Source, report: Report | None) -> list[str]:
     with_findings: list[str] = []
     if report and report.sweep and report.is_sweep:
         names = [response.metric for response in report.sweep.shown]
-        with_findings = [response.metric for response in report.sweep.shown if response.has_finding]
     elif report:
         names = list(report.outcomes.columns) or names
         with_findings = [ranking.metric for ranking in report.rankings]
@@ -161,15 +160,11 @@ def _of_outcomes(source: Source, layout: Layout, outcomes: Sequence[str]) -> Ite
 
 def _over(layout: Layout, axes: Sequence[int], outcomes: Sequence[str]) -> Iterator[Fields]:
     """Yield the candidates for a figure over the first of the factors."""
-    view = usual_view(layout, outcomes[0], axes)
-    panels = view.panels
-    if len(outcomes) > 1:
-        sizes = (len(layout.factors[axis].levels) * len(outcomes) for axis in panels)
-        panels = panels[:1] if next(sizes, 0) <= MAX_PANELS else ()
+    view = usual_view(layout, outcomes[0], axes, len(outcomes))
     fields = {
         "x": _key(layout, view.x),
         "color": None if view.color is None else _key(layout, view.color),
-        "facet": [_key(layout, axis) for axis in panels],
+        "facet": [_key(layout, axis) for axis in view.panels],
     }
     if view.kind == "map":
         yield _with_y(fields | {"kind": "heatmap"}, outcomes)

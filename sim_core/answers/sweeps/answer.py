@@ -3,10 +3,8 @@
 Missing runs come first, because they limit all later statements. Then each outcome with a finding
 gets a sentence, in the order of the outcomes and not of their p-values. If the study has figures,
 only their outcomes and those that the user has named get one, as the figures show them
-(`as_drawn.py`). A model may have dozens of
-outcomes, so the sentences become brief after `ROOM_FOR_DETAILS` characters, and end after `ROOM`.
-The remaining outcomes are only named. Characters are counted with labels for points, so that the
-choice is the same for all `Names`.
+(`as_drawn.py`). A model may have dozens of outcomes, so those without a figure of their own end
+after `ROOM` characters, and the remaining ones are only named.
 
 `answers/answer.py` uses this if the report is about a sweep (`Report.is_sweep`).
 """
@@ -16,11 +14,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from quorumlab.sim_core.answers.comparisons.cautions import caveats_of, on_few_replicates
-from quorumlab.sim_core.answers.comparisons.rankings import of_ranking, ranking_sentence
+from quorumlab.sim_core.answers.comparisons.rankings import of_ranking
 from quorumlab.sim_core.answers.comparisons.tradeoffs import of_tradeoff
 from quorumlab.sim_core.answers.comparisons.verdicts import AT_LAST_STEP, when
 from quorumlab.sim_core.answers.further import on_last_values
-from quorumlab.sim_core.answers.names import PLAIN, Names
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.statements import (
     Answer,
     Caveat,
@@ -28,30 +26,27 @@ from quorumlab.sim_core.answers.statements import (
     Clauses,
     Statement,
     followed,
-    preceded,
     said_once,
     stated,
     text_of,
 )
 from quorumlab.sim_core.answers.sweeps import sentences
+from quorumlab.sim_core.answers.sweeps.as_drawn import usual_view_of
+from quorumlab.sim_core.answers.sweeps.curves import on_best_values
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.ranking import Ending, Ranking
 from quorumlab.sim_core.inference.sweeps.effect import FEW_SEEDS, Response, Sweep, View
 from quorumlab.sim_core.text.formatting import some
 
-BRACKETS = "Brackets give {}, by default at the lowest and highest value of a factor."
 # The maximum number of outcomes that get a sentence, and the number of characters after which no
 # further outcome gets one.
 MAX_RESPONSES = 8
-ROOM = 900
+ROOM = 1_000
 MAX_VIEWS = 4
 """The maximum number of sentences on one outcome, if several figures show it."""
-
-ROOM_FOR_DETAILS = 400
-"""After this many characters, sentences are brief."""
 FEW_RUNS = 20
-"""Up to this many replicates, the shares of two outcomes are called rough."""
+"""Up to this many replicates, the shares of two groups are called rough."""
 
 
 def answer_of_sweep(
@@ -59,7 +54,7 @@ def answer_of_sweep(
 ) -> Answer:
     """Return the missing runs, then each outcome's dependence on the factors, with a best point."""
     statements = [Statement(text) for text in sentences.on_gaps(sweep, names)]
-    length = sum(map(len, sentences.on_gaps(sweep, PLAIN)))
+    length = 0
     rankings = {ranking.metric: ranking for ranking in report.rankings}
     shown = {response.metric for response in sweep.shown}
     with_findings = [
@@ -76,37 +71,30 @@ def answer_of_sweep(
     is_ranked = False
     has_groups = False
     for response in with_findings:
-        is_full = len(reported) >= MAX_RESPONSES or length > ROOM
+        views = report.views_of(response)[:MAX_VIEWS]
+        is_full = len(reported) >= MAX_RESPONSES or (length > ROOM and not views)
         # If only one outcome is left, it gets its sentence in place of a line that names it.
         if is_full and response is not with_findings[-1]:
-            break
+            continue
         reported.append(response)
-        ranking = rankings.get(response.metric)
-        step = when(response.column) if is_mixed else ""
-        is_brief = length > ROOM_FOR_DETAILS
-        views = report.views_of(response)
-        of_curves: list[Statement] = []
-        if ranking and response.column.drawing:
-            from quorumlab.sim_core.answers.sweeps.best import on_best_curve
-
-            of_curves = on_best_curve(sweep, response, ranking, names)
-        for view in views[:MAX_VIEWS]:
-            statements.append(of_view(view, step, names, is_brief=is_brief))
-            length += len(of_view(view, step, PLAIN, is_brief=is_brief).text)
         if response.has_sentence and not views:
-            clauses = sentences.on_response(sweep, response, step, is_brief=is_brief)
-            best = ranking if is_ranked and not of_curves else None
-            statements.append(of_response(sweep, response, clauses, names, best))
-            length += len(of_response(sweep, response, clauses, PLAIN, best).text)
+            views = [usual_view_of(sweep, response)]
+        ranking = rankings.get(response.metric)
+        # Only the first ranking gets a sentence of its own, unless the figures show other numbers.
+        is_brief = is_ranked and len(views) == 1 and views[0].has_all_means
+        step = when(response.column) if is_mixed else ""
+        for view in views:
+            found = of_view(view, step, names, ranking, names_best=is_brief)
+            statements += found
+            length += sum(len(clause.words) for each in found for clause in each.clauses)
         is_sliced = bool(views) and all(view.where for view in views)
         if response.groups and not is_sliced and not (has_groups and response.shown):
             text = sentences.on_groups(sweep, response)
             has_groups = True
             statements.append(Statement(text, lead=response.column.words))
             length += len(text)
-        if ranking and (views or of_curves or not is_ranked):
-            statements += of_curves or [of_ranking(ranking, names)]
-            length += len(ranking_sentence(ranking))
+        if ranking and not is_brief:
+            statements.append(_of_best_point(ranking, names))
             is_ranked = True
     omitted = [
         response
@@ -119,41 +107,53 @@ def answer_of_sweep(
     unaffected = (response.column for response in omitted if not response.has_finding)
     statements += _read_too_late(unaffected, names)
     if report.rankings and not is_ranked:
-        statements.append(of_ranking(report.rankings[0], names))
+        statements.append(_of_best_point(report.rankings[0], names))
     statements += of_tradeoff(report.tradeoff, names)[:1] if report.tradeoff else []
     factors = [sweep.layout.factors[axis].short_name for axis in sweep.layout.order_of_sweep]
     causes = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
     step = AT_LAST_STEP if report.outcomes.have_last_values and not is_mixed else ""
-    legend = ""
-    quoted = [*reported, *(view.response for view in report.views)]
-    if sweep.layout.is_grid and any(response.shown for response in quoted):
-        has_estimates = any(response.column.is_estimate for response in quoted)
-        legend = BRACKETS.format("the values of the figures" if has_estimates else "means")
     on_lead = _notes_on_sweep(leading_view(report, sweep).sweep)
-    notes = tuple(filter(None, [*on_lead, *on_last_values(report), legend]))
+    notes = (*on_lead, *on_last_values(report))
     heading = f"How do the results{step} depend on {causes}?"
-    return Answer(heading, (*said_once(statements), *further), notes, legend)
+    return Answer(heading, (*said_once(statements), *further), notes)
 
 
 def leading_view(report: Report, sweep: Sweep) -> View:
     """Return what the first table shows: the first outcome as its figure has it, or else the sweep."""
     for response in sweep.responses:
         if views := report.views_of(response):
-            is_whole = not (views[0].where or views[0].response.column.is_estimate)
-            return View(sweep) if is_whole else views[0]
+            return View(sweep) if views[0].has_all_means else views[0]
         if response is sweep.lead:
             break
     return View(sweep)
 
 
-def of_view(view: View, step: str, names: Names, *, is_brief: bool = False) -> Statement:
-    """Return the sentence on an outcome as a figure shows it. No table of shapes can replace it."""
-    clauses = sentences.on_response(view.sweep, view.response, step, is_brief=is_brief)
-    lead = view.response.column.words
-    if view.where:
-        clauses = preceded(f"where {view.where},", clauses)
-        lead = f"where {view.where}, {lead}"
-    return of_response(view.sweep, view.response, clauses, names)._replace(lead=lead, metric="")
+def _of_best_point(ranking: Ranking, names: Names) -> Statement:
+    statement = of_ranking(ranking, names)
+    if ranking.decision.ending == Ending.SINGLE_RUNS:  # a note says that nothing was tested
+        return statement._replace(claim=statement.lead)
+    return statement
+
+
+def of_view(
+    view: View, step: str, names: Names, ranking: Ranking | None = None, *, names_best: bool = False
+) -> list[Statement]:
+    """Return the sentence on an outcome as its figures show it, and the best place of each curve.
+
+    Args:
+        view: The outcome.
+        step: The words that follow its name.
+        names: The words for points.
+        ranking: The ranking of all points, if the outcome has a direction.
+        names_best: Whether the sentence ends with the best point of that ranking.
+    """
+    descriptions = sentences.described(view)
+    clauses = sentences.on_view(view, descriptions, step)
+    statements = [_with_cautions(view, clauses, names, ranking if names_best else None)]
+    if ranking and not view.response.column.is_estimate:
+        best = on_best_values(view, descriptions)
+        statements += [Statement(text_of(each), lead=view.lead, clauses=each) for each in best]
+    return statements
 
 
 def _read_too_late(columns: Iterable[Column], names: Names) -> list[Statement]:
@@ -171,23 +171,16 @@ def _read_too_late(columns: Iterable[Column], names: Names) -> list[Statement]:
     return []
 
 
-def of_response(
-    sweep: Sweep, response: Response, clauses: Clauses, names: Names, ranking: Ranking | None = None
+def _with_cautions(
+    view: View, clauses: Clauses, names: Names, ranking: Ranking | None
 ) -> Statement:
-    """Return the sentence on an outcome with its cautions.
-
-    Args:
-        sweep: The analysed sweep.
-        response: The effects on the outcome.
-        clauses: The sentence without its cautions.
-        names: The words for points.
-        ranking: If given, the sentence also names the best point of this ranking.
-    """
+    """Return the sentence on an outcome with its cautions, and with the best point of a ranking."""
+    response = view.response
     cautions = [
         caution for effect in response.shown for caution in caveats_of(effect.cautions, names)
     ]
     cautions = list({caution.gist: caution for caution in reversed(cautions)}.values())[::-1]
-    undefined = sentences.on_undefined(sweep.layout, response, names)
+    undefined = sentences.on_undefined(view.sweep.layout, response, names)
     if undefined:
         cautions.insert(0, Caveat(undefined))
     points: tuple[str, ...] = ()
@@ -203,8 +196,7 @@ def of_response(
         points = (leader,)
         if not n_more:
             cautions += [Caveat(caveat.gist) for caveat in caveats_of(ranking.cautions, names)]
-    statement = stated(Claim(text_of(clauses), points), cautions, response.column.words)
-    return statement._replace(metric=response.metric, clauses=clauses, n_claims=len(clauses))
+    return stated(Claim(text_of(clauses), points), cautions, view.lead)._replace(clauses=clauses)
 
 
 def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
@@ -229,9 +221,9 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
         return
     median_size = sizes[(len(sizes) - 1) // 2]
     if median_size == 1:
-        yield "With one run of each point, nothing is tested. These shapes may owe something to chance."
+        yield "With one run for each point, nothing was tested."
     elif first.groups and median_size <= FEW_RUNS:
-        yield f"With {median_size:,} replicates, the shares of the two outcomes are rough. For better ones, run 100."
+        yield f"With {median_size:,} replicates, the shares of the two groups are rough. For better ones, run 100."
     elif not first.shown and not all(effect.is_small or effect.is_zero for effect in first.effects):
         runs = (
             f"{median_size:,} replicates"
@@ -240,5 +232,7 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
         )
         yield f"An effect can hide in the noise of {runs}. Four times as many halve the noise."
         yield from sentences.on_nearest(sweep)
-    elif any(effect.p is not None for effect in first.shown) and not column.batch_sizes:
-        yield from on_few_replicates([median_size])
+    elif any(effect.p is not None for effect in first.shown):
+        yield from on_few_replicates(
+            [] if column.batch_sizes or column.is_binary else [median_size]
+        )

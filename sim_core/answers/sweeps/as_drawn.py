@@ -8,6 +8,8 @@
 
 The last form also serves wherever `jackknife.py` cannot test a figure's estimates. The `Report` stays
 about the means of all points, and so do the files and the tables other than the first.
+
+The roles of the factors come from the code that arranges the figure, so both have the same curves.
 """
 
 from __future__ import annotations
@@ -16,17 +18,32 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+import numpy as np
+
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.figures.tables.arrangement import Arrangement, arrange
+from quorumlab.sim_core.figures.tables.axes import factor_axis, has_axis
+from quorumlab.sim_core.figures.tables.controls import controls_of
+from quorumlab.sim_core.figures.tables.roles import (
+    POINT,
+    arrangement_of,
+    is_factor,
+    panels_of,
+    with_full_names,
+)
+from quorumlab.sim_core.figures.usual_view import usual_view
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.factors import PointResult, points_of
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.sweeps.analysis import sweep_of
+from quorumlab.sim_core.inference.sweeps.curves import Chart
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep, View
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import conditions_of, in_words, selected
-from quorumlab.sim_core.settings.figures import STEP, Figure
+from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
 from quorumlab.sim_core.settings.metrics.outcomes import Statistic
 
@@ -38,7 +55,7 @@ def with_views(report: Report, labels: Sequence[str], runs: Runs) -> Report:
     """Return the report with a `View` for each way in which the figures show an outcome."""
     drawn = runs.meanings.drawn
     sweep = report.sweep
-    if sweep is None or all(each.is_plain for own in drawn.values() for each in own):
+    if sweep is None or not drawn:
         return report
     viewer = _Viewer(report, sweep, points_of(labels, runs), runs)
     subjects = [
@@ -46,8 +63,35 @@ def with_views(report: Report, labels: Sequence[str], runs: Runs) -> Report:
         for response in sweep.responses
         for subject in viewer.subjects(response.column, drawn.get(response.metric, ()))
     ]
-    views = (viewer.view(response, subject, len(subjects)) for response, subject in subjects)
+    n_tests = sum(subject.needs_tests for _, subject in subjects)
+    views = (viewer.view(response, subject, n_tests) for response, subject in subjects)
     return replace(report, views=tuple(filter(None, views)))
+
+
+def usual_view_of(sweep: Sweep, response: Response) -> View:
+    """Return an outcome as the default figure shows it."""
+    charts = (usual_chart(sweep, sweep.shown),) if sweep.layout.is_grid else ()
+    return View(Sweep(sweep.layout, (response,)), charts=charts)
+
+
+def usual_chart(sweep: Sweep, responses: Sequence[Response], x: int | None = None) -> Chart:
+    """Return the default figure of some outcomes, over `x` or else over their strongest factor."""
+    layout = sweep.layout
+    axes = sorted(sweep.axes(*responses), key=lambda axis: axis != x)
+    view = usual_view(layout, responses[0].metric, axes, len(responses))
+    colors = [] if view.color is None else [view.color]
+    return _chart_of(arrange(layout, view.x, colors, view.panels))
+
+
+def _chart_of(arrangement: Arrangement, *, is_log: bool | None = None) -> Chart:
+    factor = arrangement.layout.factors[arrangement.shown[0]]
+    scale = factor_axis(factor, is_log=is_log).scale if has_axis(factor) else None
+    positions = np.arange(len(factor.levels), dtype=np.float64)
+    if scale == "linear":
+        positions = np.array(factor.levels, dtype=np.float64)
+    elif scale == "log":
+        positions = np.log(np.array(factor.levels, dtype=np.float64))
+    return Chart(arrangement.layout, tuple(arrangement.shown), arrangement.averaged, positions)
 
 
 class _Subject(NamedTuple):
@@ -56,6 +100,12 @@ class _Subject(NamedTuple):
     layout: Layout
     where: str
     column: Column
+    drawings: tuple[Drawing, ...]
+
+    @property
+    def needs_tests(self) -> bool:
+        """Whether the tests of all points' means do not apply."""
+        return bool(self.where) or self.column.is_estimate
 
 
 class _Viewer:
@@ -73,34 +123,50 @@ class _Viewer:
         self._horizon = int(runs.horizon.max())
 
     def subjects(self, column: Column, drawings: Sequence[Drawing]) -> list[_Subject]:
-        """Return each estimate in each of its slices. A figure of all points stands for its slices."""
-        drawings = [each for each in drawings if each.x != STEP] or drawings
-        if all(each.is_plain for each in drawings):
-            return []
-        by_estimate: dict[str, dict[str, _Subject]] = {}
-        for drawing in drawings:
+        """Return each estimate in each of its slices, with the figures that show it."""
+        subjects: dict[tuple[str, str], _Subject] = {}
+        for drawing in [each for each in drawings if each.x != STEP] or drawings:
             layout, where = self._slice(drawing)
             drawn = self._column(column, drawing, layout)
-            slices = by_estimate.setdefault(drawn.words if drawn.is_estimate else "", {})
-            if where not in slices or drawn.words != column.words:
-                slices[where] = _Subject(layout, where, drawn)
-        subjects = [
-            subject
-            for slices in by_estimate.values()
-            for subject in ([slices[""]] if "" in slices else slices.values())
-        ]
-        is_changed = any(each.where or each.column.words != column.words for each in subjects)
-        return subjects if is_changed else []
+            key = where, drawn.words if drawn.is_estimate else ""
+            earlier = subjects.get(key, _Subject(layout, where, drawn, ()))
+            drawn = earlier.column if drawn.words == column.words else drawn
+            subjects[key] = _Subject(layout, where, drawn, (*earlier.drawings, drawing))
+        return list(subjects.values())
 
-    def view(self, response: Response, subject: _Subject, n_views: int) -> View | None:
+    def view(self, response: Response, subject: _Subject, n_tests: int) -> View | None:
         """Return the analysis of a subject, unless it has no value. The views share the error rate."""
-        layout, where, column = subject
-        if not (where or column.is_estimate):
-            return View(Sweep(layout, (replace(response, column=column),)))
-        smallest = SmallestEffect() if column.is_estimate else self._question.smallest
-        column = replace(column, alpha=column.alpha / n_views)
-        sweep = sweep_of(layout, [column], smallest, self._horizon)
-        return View(sweep, where) if sweep else None
+        layout, where, column, drawings = subject
+        sweep: Sweep | None = Sweep(layout, (replace(response, column=column),))
+        if subject.needs_tests:
+            smallest = SmallestEffect() if column.is_estimate else self._question.smallest
+            column = replace(column, alpha=column.alpha / n_tests)
+            sweep = sweep_of(layout, [column], smallest, self._horizon)
+        if sweep is None:
+            return None
+        charts = (self._chart(drawing, sweep) for drawing in drawings if layout.is_grid)
+        return View(sweep, where, tuple(filter(None, charts)))
+
+    def _chart(self, drawing: Drawing, sweep: Sweep) -> Chart | None:
+        """Return the roles in a figure, unless it shows no factor."""
+        settings = self._settings
+        figure = panels_of(with_full_names(drawing.figure, settings), settings)[0]
+        taken = {*map(plain_name, (figure.x or "", *figure.color, *figure.facet))}
+        names = (sweep.layout.factors[axis].name for axis in sweep.axes(*sweep.responses))
+        free = (name for name in names if name not in taken)
+        if figure.x is None and (figure.kind == "box" or not drawing.is_distribution):
+            figure = figure.model_copy(update={"x": next(free, POINT)})
+        if figure.kind == "heatmap" and not figure.color:
+            figure = figure.model_copy(update={"color": tuple(free)[:1]})
+        if POINT in (figure.x, *figure.color, *figure.facet):
+            return None
+        is_over_factor = figure.x is not None and is_factor(figure.x, settings)
+        try:
+            _, roles = arrangement_of(figure, self._points, settings, x_is_factor=is_over_factor)
+        except UserError:  # drawing the figure reports it, or it lies outside the question's slice
+            return None
+        is_log = "x" in figure.log if figure.log and is_over_factor else None
+        return _chart_of(roles, is_log=is_log) if roles.shown else None
 
     def _slice(self, drawing: Drawing) -> tuple[Layout, str]:
         """Return a figure's points and their description, or all points if its own have no factor."""
@@ -143,14 +209,9 @@ class _Viewer:
 
     def _controls(self, drawing: Drawing, layout: Layout) -> tuple[dict[str, str], str]:
         """Return the control of each point, and their description. Empty unless each has one."""
-        from quorumlab.sim_core.figures.tables.controls import controls_of  # imports pandas
-
-        figure = Figure.model_validate(
-            {"relative_to": drawing.relative_to, "estimator": drawing.estimator}
-        )
         cells = range(len(layout.labels))
         try:
-            controls = controls_of(figure, layout, cells, self._points, self._settings)
+            controls = controls_of(drawing.figure, layout, cells, self._points, self._settings)
         except UserError:  # the controls lie outside the slice of the question
             return {}, ""
         pairs = set(zip(layout.labels, controls.labels, strict=True))

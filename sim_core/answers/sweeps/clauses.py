@@ -1,228 +1,153 @@
-"""Put the effect of one factor into words.
+"""Put the curves along one factor into words.
 
-An example is `rises with dose only where treated is true (60 to 100)`.
+An example is `rises with dose where treated is true (from 60 at dose 0 to 100 at 5)`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any
-
-import numpy as np
+from collections.abc import Collection, Sequence
+from itertools import pairwise
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.answers.statements import Clause, Clauses, preceded, separated
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.inference.sweeps.curve_claims import (
-    Condition,
-    CurveClaim,
-    Extreme,
-)
-from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Response
-from quorumlab.sim_core.inference.sweeps.layout import Layout
-from quorumlab.sim_core.inference.sweeps.ranges import Range
-from quorumlab.sim_core.inference.sweeps.shapes import (
-    MONOTONE_SHAPES,
-    TURNS,
-    Shape,
-    has_waves,
-)
-from quorumlab.sim_core.text.formatting import distinct, percent, plain
+from quorumlab.sim_core.inference.sweeps.curve_groups import CurveGroup, Quote
+from quorumlab.sim_core.inference.sweeps.shapes import TURNS, Shape
+from quorumlab.sim_core.text.formatting import distinct, some
+from quorumlab.sim_core.text.messages import joined
 
 MAX_LISTED = 4
+MAX_RANGES = 3
+WITHOUT_CHANGE = {Shape.NONE: "is level", Shape.UNCLEAR: "shows no clear trend"}
+type Place = tuple[Any, ...]
+"""The values of the factors that name a curve."""
 
 
-def clause_of_claims(layout: Layout, claims: Sequence[CurveClaim], *, is_small: bool) -> Clauses:
-    """Return the predicate for all claims about one factor of a grid."""
-    first, *others = (
-        _of_curve(layout, claim, is_small=is_small, is_brief=len(claims) > 1) for claim in claims
-    )
-    are_alike = len({claim.shape for claim in claims}) == 1 and claims[0].shape in MONOTONE_SHAPES
-    further = (
-        preceded("and" if are_alike or place else "but", clauses)
-        for place, clauses in enumerate(others)
-    )
-    return separated([first, *further], ",")
+class CurveWords(NamedTuple):
+    """The words for the curves along one factor."""
 
+    factor: Factor
+    others: Sequence[Factor]
+    """The factors whose values name a curve."""
+    places: Collection[Place]
+    """The names of all curves."""
+    is_slight: bool = False
+    is_average: bool = False
+    """Whether the curves average over a factor that changes their shape."""
 
-def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bool) -> Clauses:
-    factor = layout.factor(claim.factor)
-    words, aside = _shape_and_means(factor, claim, is_small=is_small and not claim.where)
-    aside = with_source_of_means(layout, claim, aside)
-    if claim.is_average:
-        words += " on average"
-    if claim.where:
-        conditions = " and ".join(
-            condition_in_words(layout, condition) for condition in claim.where
-        )
-        # A single claim says nothing about the other slices.
-        where = "only where" if claim.is_only_there else "where" if is_brief else "at least where"
-        words += f" {where} {conditions}"
-    if aside:
-        words += f" ({aside})"
-    strongest = claim.strongest
-    if is_brief or strongest is None:
-        return (Clause(words),)
-    partner = layout.factor(strongest.factor)
-    where = f"{partner.short_name} is {value_in_words(partner, strongest.level)}"
-    span = " to ".join(distinct([strongest.start, strongest.end]))
-    most = "by the largest ratio" if strongest.is_ratio else "most"
-    return Clause(words, ","), Clause(f"and {most} where {where} ({span})")
+    def predicate(self, groups: Sequence[CurveGroup]) -> Clauses:
+        """Return what all groups of curves do."""
+        first, *later = map(self._of_group, groups)
+        further = (preceded("and" if place else "but", own) for place, own in enumerate(later))
+        return separated([first, *further], ",")
 
-
-def with_source_of_means(layout: Layout, claim: CurveClaim, means: str) -> str:
-    """Return a claim's quoted means, with their conditions if they come from only some lines."""
-    if not (means and claim.quoted_where):
-        return means
-    conditions = " and ".join(
-        condition_in_words(layout, condition) for condition in claim.quoted_where
-    )
-    return f"{means} where {conditions}"
-
-
-def means_in_words(factor: Factor, claim: CurveClaim) -> str:
-    """Return a claim's means, such as `3 to 9`.
-
-    If the claim covers only a part of the factor's range, each mean also names its value of the
-    factor: `3 at 2 to 9 at 8`.
-    """
-    means = distinct([mean.value for mean in claim.landmarks])
-    levels = [mean.level for mean in claim.landmarks]
-    if levels and (levels[0], levels[-1]) != (factor.levels[0], factor.levels[-1]):
-        means = [
-            f"{mean} at {factor.text(level)}" for mean, level in zip(means, levels, strict=True)
+    def _of_group(self, group: CurveGroup) -> Clauses:
+        if not group.quotes:
+            return (Clause(f"{WITHOUT_CHANGE[group.shape]} elsewhere"),)
+        first, *rest = group.quotes
+        verb = self._verb(group)
+        means = self._means(first)
+        if len(group.members) == 1 or (rest and group.shape in TURNS):
+            words = " ".join(filter(None, [verb, self._at(first.where), f"({means})"]))
+            return Clause(words), *map(self._later_turn, rest)
+        if len(group.members) < len(self.places) and not rest:
+            # The values that all curves of the group have need no repetition.
+            example = joined(
+                f"{factor.short_name} {factor.text(first.where[k])}"
+                for k, factor in enumerate(self.others)
+                if len({place[k] for place in group.members}) > 1
+            )
+            return (Clause(f"{verb} {self.where(group.members)} (for {example}, {means})"),)
+        if len(group.members) < len(self.places):
+            verb += f" {self.where(group.members)}"
+        opening, further = ("most", "and least") if group.is_ranked else ("for example", "and")
+        quoted = [Clause(f"{opening} {self._at(first.where)} ({means})")]
+        quoted += [
+            Clause(f"{further} {self._at(quote.where)} ({self._means(quote, first)})")
+            for quote in rest
         ]
-    return " to ".join(means)
+        return Clause(verb, ","), *quoted
+
+    def _verb(self, group: CurveGroup) -> str:
+        name = self.factor.short_name
+        words = [verb_of(self.factor, group.shape)]
+        words += ["slightly"] if self.is_slight else []
+        words += ["overall"] if group.is_overall else []
+        if group.shape in TURNS:
+            words.append(f"near {name} {self.factor.text(group.quotes[0].means[1].level)}")
+        else:
+            words.append(f"with {name}")
+        words += ["on average"] if group.is_average or self.is_average else []
+        return " ".join(words)
+
+    def _later_turn(self, quote: Quote) -> Clause:
+        turn = f"{self.factor.short_name} {self.factor.text(quote.means[1].level)}"
+        return Clause(f"and near {turn} {self._at(quote.where)} ({self._means(quote)})")
+
+    def _means(self, quote: Quote, earlier: Quote | None = None) -> str:
+        """Return the means of a quote. Their places are left out if they are the earlier one's ends."""
+        factor = self.factor
+        values = distinct([mean.value for mean in quote.means])
+        levels = [mean.level for mean in quote.means]
+        if not factor.is_number:
+            word = "in" if factor.is_of_parts else "for"
+            texts = [f"{v} {word} {factor.text(x)}" for v, x in zip(values, levels, strict=True)]
+            return joined(texts, limit=len(texts))
+        places = [f"{factor.short_name} {factor.text(levels[0])}", *map(factor.text, levels[1:])]
+        first, *later = (f"{v} at {x}" for v, x in zip(values, places, strict=True))
+        if earlier and levels == [earlier.means[0].level, earlier.means[-1].level]:
+            first, *later = values
+        if quote.is_monotone or len(later) == 1:
+            bends = f" through {joined(later[:-1])}" if later[1:] else ""
+            text = f"from {first}{bends} to {later[-1]}"
+        else:
+            ways = ("up" if a.value < b.value else "down" for a, b in pairwise(quote.means))
+            moves = (f"{way} to {mean}" for way, mean in zip(ways, later, strict=True))
+            text = f"from {first} {', then '.join(moves)}"
+        if quote.level_from is not None:
+            text += f", level from {factor.short_name} {factor.text(quote.level_from)} on"
+        return text
+
+    def _at(self, place: Place) -> str:
+        pairs = zip(self.others, place, strict=True)
+        conditions = [f"{factor.short_name} is {factor.text(value)}" for factor, value in pairs]
+        return f"where {joined(conditions, limit=len(conditions))}" if conditions else ""
+
+    def where(self, members: Collection[Place]) -> str:
+        """Name some of the curves by the fewest conditions, or else count them."""
+        allowed = {k: {place[k] for place in members} for k in range(len(self.others))}
+
+        def is_enough(axes: Collection[int]) -> bool:
+            meeting = (p for p in self.places if all(p[k] in allowed[k] for k in axes))
+            return {*meeting} == {*members}
+
+        needed = list(allowed)
+        for k in reversed(allowed):
+            if needed[1:] and is_enough(fewer := [other for other in needed if other != k]):
+                needed = fewer
+        values = {k: levels_in_words(self.others[k], allowed[k]) for k in needed}
+        if is_enough(needed) and all(values.values()):
+            conditions = [f"{self.others[k].short_name} is {text}" for k, text in values.items()]
+            return f"where {' and '.join(conditions)}"
+        noun = "combinations" if self.others[1:] else "values"
+        names = some([factor.short_name for factor in self.others])
+        return f"for {len(members):,} of the {len(self.places):,} {noun} of {names}"
 
 
-def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tuple[str, str]:
-    values = distinct([mean.value for mean in claim.landmarks])
-    name = factor.short_name
-    located_means = [
-        f"{value} {factor.at(landmark.level)}"
-        for value, landmark in zip(values, claim.landmarks, strict=True)
-    ]
-    slightly = " slightly" if is_small else ""
-    if claim.shape in MONOTONE_SHAPES:
-        overall = " overall" if claim.is_overall else ""
-        return f"{claim.shape}{slightly}{overall} with {name}", means_in_words(factor, claim)
-    if claim.shape in TURNS:
-        form = "up from {} to {}, then down to {}"
-        if claim.shape == Shape.DIPS:
-            form = "down from {} to {}, then up to {}"
-        aside = form.format(*values) if values else ""
-        return f"{claim.shape}{slightly} near {name} {factor.text(claim.turn)}", aside
-    if claim.turn is not None and claim.where and not claim.is_only_there:
-        aside = f"{values[1]}, against {located_means[0]}" if values else ""
-        highest = "is highest or nearly so" if claim.has_close_rival else "is highest"
-        return f"{highest} with {name} {factor.text(claim.turn)}", aside
-    if len(values) > 2:  # the slices do not confirm where the mean curve turns
-        first, turn, _ = claim.landmarks
-        verb = "rises and then falls" if turn.value > first.value else "falls and then rises"
-        return f"{verb}{slightly} with {name}", ", ".join(located_means)
-    verb = _without_direction(factor, has_waves=claim.has_waves)
-    ends = "from {} to {}".format(*located_means) if located_means else ""
-    return f"{verb}{slightly} with {name}", means_of_parts(factor, claim) or ends
+def verb_of(factor: Factor, shape: Shape) -> str:
+    """Return the verb for a shape. Numbers without a simple shape vary, and categories differ."""
+    return "varies" if shape == Shape.DIFFERS and factor.is_number else str(shape)
 
 
-def means_of_parts(factor: Factor, claim: CurveClaim) -> str:
-    """Return the mean of each part of a study, or an empty string for any other factor.
-
-    An example is `69 in untouched, 59 in grazed, 42 in burnt`.
-    """
-    means = claim.of_each_part
-    texts = distinct([mean.value for mean in means]) if means else []
-    return ", ".join(
-        f"{text} {factor.at(mean.level)}" for text, mean in zip(texts, means, strict=True)
-    )
-
-
-def _without_direction(factor: Factor, *, has_waves: bool) -> str:
-    if not factor.is_number:
-        return "differs"
-    return "goes up and down" if has_waves else "varies"
-
-
-def condition_in_words(layout: Layout, condition: Condition) -> str:
-    """Return a condition such as `dose is 2 to 4`."""
-    factor = layout.factor(condition.factor)
-    *others, last = map(factor.text, condition.levels)
-    if not others:
-        return f"{factor.short_name} is {last}"
-    codes = [factor.levels.index(level) for level in condition.levels]
-    starts = [code for code in codes if code - 1 not in codes]
-    ends = [code for code in codes if code + 1 not in codes]
-    if factor.is_number and len(codes) > 2 * len(starts):
-        ranges = (
-            " to ".join(factor.text(factor.levels[code]) for code in sorted({start, end}))
+def levels_in_words(factor: Factor, levels: Collection[Any]) -> str:
+    """Return some values of a factor, such as `2 to 4`, or an empty string if they are too scattered."""
+    codes = [code for code, level in enumerate(factor.levels) if level in levels]
+    texts = [factor.text(factor.levels[code]) for code in codes]
+    starts = [k for k, code in enumerate(codes) if code - 1 not in codes]
+    ends = [k for k, code in enumerate(codes) if code + 1 not in codes]
+    if factor.is_number and len(codes) > 2 * len(starts) and len(starts) <= MAX_RANGES:
+        return " or ".join(
+            " to ".join(texts[k] for k in sorted({start, end}))
             for start, end in zip(starts, ends, strict=True)
         )
-        return f"{factor.short_name} is {' or '.join(ranges)}"
-    excluded = [factor.text(level) for level in factor.levels if level not in condition.levels]
-    if len(others) >= MAX_LISTED and len(excluded) <= len(others):
-        return f"{factor.short_name} is not {' or '.join(excluded)}"
-    return f"{factor.short_name} is {', '.join(others)} or {last}"
-
-
-def value_in_words(factor: Factor, value: Any) -> str:
-    """Return a value of a factor, or a `Range` of its values."""
-    if isinstance(value, Range):
-        return f"{factor.text(value.low)} to {factor.text(value.high)}"
-    return factor.text(value)
-
-
-def clause_of_extreme(layout: Layout, extreme: Extreme) -> str:
-    """Return the predicate that names the highest or the lowest point."""
-    factors = (layout.factors[axis] for axis in layout.order_of_sweep)
-    settings = ", ".join(
-        f"{factor.short_name} {factor.text(extreme.settings[factor.name])}" for factor in factors
-    )
-    superlative = "highest" if extreme.shape == Shape.PEAKS else "lowest"
-    return f"is {superlative} at {settings} ({plain(extreme.value)})"
-
-
-def example_of_pair(response: Response, pair: FactorEffect) -> str:
-    """Quote the two ends of the curve that changes most, if a number interacts with a choice."""
-    surface = response.surface
-    if surface is None:
-        return ""
-    along, across = map(surface.layout.axis, pair.factors)
-    factor = surface.layout.factors[along]
-    partner = surface.layout.factors[across]
-    if not factor.is_number or partner.is_number:
-        return ""
-    ends = {}
-    for code, level in enumerate(partner.levels):
-        curve = surface.curve(along, surface.codes[:, across] == code)
-        if curve and curve.levels == list(factor.levels):
-            places = [0, len(curve.levels) - 1]
-            if not curve.quoted_only_where(places) and (means := curve.quoted(places)):
-                ends[level] = means
-    if not ends:
-        return ""
-    level = max(ends, key=lambda each: np.ptp(ends[each]))
-    first, last = distinct(ends[level])
-    return (
-        f"where {partner.short_name} is {partner.text(level)}, {first} at {factor.short_name} "
-        f"{factor.text(factor.levels[0])} and {last} at {factor.text(factor.levels[-1])}"
-    )
-
-
-def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -> Clauses:
-    """Return the predicate for one factor of scattered points, based on its mean curve alone."""
-    factor = layout.factor(effect.factors[0])
-    shape = effect.shape
-    interacts = any(
-        len(other.factors) == 2 and factor.name in other.factors for other in response.shown
-    )
-    if shape in MONOTONE_SHAPES:
-        words = f"{shape} with {factor.short_name}"
-        if interacts:
-            words += " on average"
-    elif shape in TURNS and not interacts:
-        turn = (max if shape == Shape.PEAKS else min)(effect.means, key=lambda mean: mean.value)
-        words = f"{shape} near {factor.short_name} {plain(turn.level)}"
-    else:
-        means = np.array([mean.value for mean in effect.means])
-        words = f"{_without_direction(factor, has_waves=has_waves(means))} with {factor.short_name}"
-    share = percent(round(effect.share, 2)) if effect.share >= 0.01 else "under 1 %"
-    return (Clause(f"{words} ({share} of the variance)"),)
+    return joined(texts, last=" or ") if len(texts) <= MAX_LISTED else ""

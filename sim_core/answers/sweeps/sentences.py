@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 import numpy as np
 
@@ -14,20 +13,14 @@ from quorumlab.sim_core.answers.statements import (
     followed,
     preceded,
     separated,
-    text_of,
 )
-from quorumlab.sim_core.answers.sweeps.clauses import (
-    clause_of_claims,
-    clause_of_effect,
-    clause_of_extreme,
-    example_of_pair,
-)
+from quorumlab.sim_core.answers.sweeps.clauses import verb_of
+from quorumlab.sim_core.answers.sweeps.curves import Description, descriptions_of, predicate_of
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.pairing import mean_of
-from quorumlab.sim_core.inference.sweeps.curve_claims import Description
-from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Response, Sweep
+from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Response, Sweep, View
 from quorumlab.sim_core.inference.sweeps.layout import Layout
-from quorumlab.sim_core.inference.sweeps.slices import claims_on, description_of
+from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES, TURNS, Shape
 from quorumlab.sim_core.results.courses import Pattern
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, as_subject
 from quorumlab.sim_core.text.formatting import (
@@ -38,107 +31,88 @@ from quorumlab.sim_core.text.formatting import (
     probability,
     some,
 )
-from quorumlab.sim_core.text.messages import joined
+from quorumlab.sim_core.text.messages import counted, joined
 
-MAX_CLAUSES = 3
+MAX_CLAUSES = 4
 NOTABLE = 0.01
-"""A sentence leaves out interactions with a smaller share of the variance."""
+"""A sentence on a sample leaves out interactions with a smaller share of the variance."""
 POOR_FIT = 0.5
 NEAR = 4
 """An effect is nearly a finding if its p-value is below this multiple of the significance level."""
 
 
-def on_response(
-    sweep: Sweep, response: Response, when: str = "", *, is_brief: bool = False
-) -> Clauses:
-    """Describe how an outcome with findings depends on each factor.
+def described(view: View) -> dict[str, Description | None]:
+    """Return the curves along the factors of a grid that have the largest effects."""
+    is_grid = view.response.surface is not None
+    return descriptions_of(view, _strongest_first(view)[:MAX_CLAUSES]) if is_grid else {}
+
+
+def _strongest_first(view: View) -> list[str]:
+    """Return the factors that matter."""
+    response = view.response
+    findings = [*response.shown, *response.unconfirmed]
+    names = (view.sweep.layout.factors[axis].name for axis in view.sweep.axes_as_drawn(response))
+    involved = (name for name in names if any(name in effect.factors for effect in findings))
+    return sorted(involved, key=lambda name: -response.weight(name))
+
+
+def on_view(view: View, descriptions: dict[str, Description | None], when: str = "") -> Clauses:
+    """Describe how an outcome depends on each factor.
 
     Args:
-        sweep: The analysed sweep.
-        response: The effects on the outcome.
+        view: The outcome as its figures show it.
+        descriptions: The result of `described`.
         when: The words that follow the name of the outcome.
-        is_brief: Whether to leave out how curves of the same shape differ.
     """
-    layout = sweep.layout
-    pairs = [effect for effect in response.shown if len(effect.factors) == 2]
-    if layout.is_grid:
-        description = description_of(sweep, response)
-        clauses = _of_grid(layout, response, description, is_brief=is_brief)
-        pairs = [pair for pair in pairs if not description.explains(pair)]
-    else:
-        description = Description({}, None)
-        clauses = _of_sample(layout, response)
-    remarks = []
-    remaining_names = list(map(layout.short_name, clauses))[MAX_CLAUSES:]
-    if remaining_names:
-        remarks.append(f"depends less on {some(remaining_names)}")
-    named = {*clauses}.union(
-        *(claim.partners for own in description.claims.values() for claim in own)
-    )
-    unnamed = {effect.factors[0] for effect in response.shown if len(effect.factors) == 1} - named
-    pairs = [
-        pair for pair in pairs if pair.share >= NOTABLE or not clauses or unnamed & {*pair.factors}
-    ]
-    if pairs:
-        example = "" if pairs[0].factors[0] in clauses else example_of_pair(response, pairs[0])
-        remarks.append(_on_pairs(layout, pairs, example, is_first=not clauses))
-    if description.extreme is not None:
-        remarks.insert(
-            len(remarks) - bool(pairs and clauses), clause_of_extreme(layout, description.extreme)
-        )
-    if clauses or remarks:
-        remarks += _on_other_factors(layout, response)
-    else:
-        remarks.append(_without_effects(response))
-    groups = [*list(clauses.values())[:MAX_CLAUSES], *((Clause(remark),) for remark in remarks)]
-    sentence = preceded(f"{as_subject(response.column.words)}{when}", separated(groups, ";"))
-    if response.limit is None:
-        return sentence
-    return followed(sentence, f". {response.limit:,} is the limit of steps")
-
-
-def _of_grid(
-    layout: Layout, response: Response, description: Description, *, is_brief: bool
-) -> dict[str, Clauses]:
-    clauses = {}
-    for name, claims in description.claims.items():
-        effect = response.effects[layout.axis(name)]
-        reported = [replace(claim, strongest=None) for claim in claims] if is_brief else claims
-        clauses[name] = clause_of_claims(layout, reported, is_small=effect.is_small)
-        if effect.unconfirmed:
-            clauses[name] = _unconfirmed(clauses[name])
-    return clauses
-
-
-def _unconfirmed(clauses: Clauses) -> Clauses:
-    *others, last = clauses
-    return *others, last._replace(words=f"{last.words}, unconfirmed")
-
-
-def _of_sample(layout: Layout, response: Response) -> dict[str, Clauses]:
-    main_effects = [effect for effect in response.shown if len(effect.factors) == 1]
-    clauses = {
-        effect.factors[0]: clause_of_effect(layout, response, effect) for effect in main_effects
-    }
-    for effect in response.unconfirmed:
-        clauses[effect.factors[0]] = _unconfirmed(clause_of_effect(layout, response, effect))
-    return clauses
-
-
-def _on_pairs(
-    layout: Layout, pairs: Sequence[FactorEffect], example: str, *, is_first: bool
-) -> str:
-    both = "{} and {}".format(*map(layout.short_name, pairs[0].factors))
-    text = f"depends on {both} together" if is_first else f"{both} interact"
+    layout = view.sweep.layout
+    response = view.response
+    names = _strongest_first(view)
+    predicates = [predicate_of(view, name, found) for name, found in descriptions.items()]
     if not layout.is_grid:
-        text += f" ({percent(round(pairs[0].share, 2))})"
-    elif example:
-        text += f" ({example})"
-    n_more = len(pairs) - 1
-    if n_more:
-        noun = "pair" if n_more == 1 else "pairs"
-        text += f", and {n_more} more {noun}"
-    return text
+        names = [name for name in names if response.effects[layout.axis(name)].means]
+        predicates = [(Clause(words),) for words in _of_sample(layout, response, names)]
+    if weaker := list(map(layout.short_name, names[MAX_CLAUSES:])):
+        predicates.append((Clause(f"depends less on {some(weaker)}"),))
+    first, *later = predicates or [(Clause(_without_effects(response)),)]
+    subject = f"{as_subject(view.lead)}{when}"
+    groups = [preceded(subject, first), *(preceded("it", clauses) for clauses in later)]
+    if predicates:
+        groups += [(Clause(words),) for words in _on_other_factors(view)]
+    sentence = separated(groups, ";")
+    averaged = [name for found in descriptions.values() if found for name in found.averaged]
+    if averaged:
+        sentence = followed(
+            sentence, f". The numbers are means over {some([*dict.fromkeys(averaged)])}"
+        )
+    if response.limit is not None:
+        sentence = followed(sentence, f". {response.limit:,} is the limit of steps")
+    return sentence
+
+
+def _of_sample(layout: Layout, response: Response, names: Sequence[str]) -> Iterator[str]:
+    """Yield the predicates for scattered points, which rest on each factor's mean curve alone."""
+    pairs = [effect for effect in response.shown if len(effect.factors) == 2]
+    for name in names[:MAX_CLAUSES]:
+        effect = response.effects[layout.axis(name)]
+        if effect.is_shown or effect.unconfirmed:
+            interacts = any(name in pair.factors for pair in pairs)
+            words = _on_mean_curve(layout.factor(name), effect, interacts=interacts)
+            share = percent(round(effect.share, 2)) if effect.share >= 0.01 else "under 1 %"
+            yield f"{words} ({share} of the variance){', unconfirmed' if effect.unconfirmed else ''}"
+    if pairs := [pair for pair in pairs if pair.share >= NOTABLE] or pairs[:1]:
+        both = " and ".join(map(layout.short_name, pairs[0].factors))
+        more = f", and on {counted(len(pairs) - 1, 'more pair')}" if pairs[1:] else ""
+        yield f"depends on {both} together ({percent(round(pairs[0].share, 2))}){more}"
+
+
+def _on_mean_curve(factor: Factor, effect: FactorEffect, *, interacts: bool) -> str:
+    shape = effect.unconfirmed or effect.shape
+    if shape in MONOTONE_SHAPES:
+        return f"{shape} with {factor.short_name}{' on average' if interacts else ''}"
+    if shape in TURNS and not interacts:
+        turn = (max if shape == Shape.PEAKS else min)(effect.means, key=lambda mean: mean.value)
+        return f"{shape} near {factor.short_name} {plain(turn.level)}"
+    return f"{verb_of(factor, Shape.DIFFERS)} with {factor.short_name}"
 
 
 def _without_effects(response: Response) -> str:
@@ -149,14 +123,12 @@ def _without_effects(response: Response) -> str:
     return "shows no clear effect"
 
 
-def _on_other_factors(layout: Layout, response: Response) -> Iterator[str]:
-    involved = {
-        name for effect in (*response.shown, *response.unconfirmed) for name in effect.factors
-    }
+def _on_other_factors(view: View) -> Iterator[str]:
+    involved = _strongest_first(view)
     others: dict[str, list[str]] = {}
-    for effect in response.effects:
+    for effect in view.response.effects:
         if len(effect.factors) == 1 and effect.factors[0] not in involved:
-            name = layout.short_name(effect.factors[0])
+            name = view.sweep.layout.short_name(effect.factors[0])
             others.setdefault(absence_in_words([effect]), []).append(name)
     return (f"{words} of {some(names)}" for words, names in others.items())
 
@@ -179,15 +151,10 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
         return f"{names} interact" if effect.is_shown else f"{names} have no clear interaction"
     if not effect.is_shown:
         return f"{names} has {absence_in_words([effect])} on average"
-    response = next(candidate for candidate in sweep.responses if candidate.metric == effect.metric)
-    if layout.is_grid:
-        claims = claims_on(response, layout.axis(effect.factors[0]))
-        if not claims:
-            return f"{names} matters: its effect on {effect.metric} depends on other factors"
-        clause = clause_of_claims(layout, claims, is_small=effect.is_small)
-    else:
-        clause = clause_of_effect(layout, response, effect)
-    return f"{names} matters: {effect.metric} {text_of(clause)}"
+    words = _on_mean_curve(
+        layout.factor(effect.factors[0]), effect, interacts=bool(layout.factors[1:])
+    )
+    return f"{names} matters: {effect.metric} {words}"
 
 
 def on_groups(sweep: Sweep, response: Response) -> str:
@@ -202,7 +169,7 @@ def on_groups(sweep: Sweep, response: Response) -> str:
     )
     share = float((values > cut).mean())
     text = (
-        f"{as_subject(response.column.words)} has two outcomes, so a mean can describe no run: at {layout.settings(cell)}, "
+        f"{as_subject(response.column.words)} is bimodal, so its mean is not a typical value: at {layout.settings(cell)}, "
         f"{percent(1 - share)} of runs give about {low} and {percent(share)} about {high}"
     )
     factor = layout.factors[sweep.axes(response)[0]]

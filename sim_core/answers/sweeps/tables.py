@@ -11,23 +11,18 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.answers.sweeps.as_drawn import MEAN_OF
-from quorumlab.sim_core.answers.sweeps.clauses import condition_in_words
+from quorumlab.sim_core.answers.sweeps.as_drawn import MEAN_OF, usual_chart
+from quorumlab.sim_core.answers.sweeps.clauses import levels_in_words
 from quorumlab.sim_core.answers.tables import FAILED, ReportTable, TableColumn
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.pairing import mean_of
-from quorumlab.sim_core.inference.sweeps.curve_claims import Condition
+from quorumlab.sim_core.inference.sweeps.curves import Curve, curves_of
 from quorumlab.sim_core.inference.sweeps.effect import (
-    MAX_PANELS,
     FactorEffect,
     Response,
     Sweep,
     View,
 )
-from quorumlab.sim_core.inference.sweeps.joining import conditions_of_block
-from quorumlab.sim_core.inference.sweeps.layout import Layout
-from quorumlab.sim_core.inference.sweeps.lines import balanced_groups, varying_axes
-from quorumlab.sim_core.inference.sweeps.surface import Curve
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.text.formatting import (
     distinct,
@@ -126,12 +121,6 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
     """Return a row for each value of the only factor, and a column for each outcome."""
     (factor,) = sweep.layout.factors
     shown = sweep.shown
-    if len(shown) > MAX_PANELS:  # panels with several entries
-        kept = {
-            response.metric
-            for response in sorted(shown, key=lambda response: not response.shown)[:MAX_PANELS]
-        }
-        shown = [response for response in shown if response.metric in kept]
     labels = [sweep.layout.labels[cell] for cell in np.argsort(sweep.layout.codes[:, 0])]
     columns: list[TableColumn[Any]] = [TableColumn(factor.short_name, factor.levels, factor.text)]
     all_means = []
@@ -229,7 +218,7 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
         TableColumn(across.text(level), means[place::width], text)
         for place, level in enumerate(across.levels)
     ]
-    over = _over(layout, others, shared)
+    over = _over(others, shared)
     if others and first.column.is_estimate:
         over = f", averaged{over}"
     elif others and first.column.is_derived:
@@ -248,67 +237,51 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
     )
 
 
-def _over(layout: Layout, factors: Sequence[Factor], codes: Sequence[tuple[int, ...]]) -> str:
+def _over(factors: Sequence[Factor], codes: Sequence[tuple[int, ...]]) -> str:
     """Describe the values of some factors that a mean covers, given as level codes."""
     if not factors:
         return ""
     names = some([factor.short_name for factor in factors])
     if len(codes) == math.prod(len(factor.levels) for factor in factors):
         return f" over all {names}"
-    if len(factors) > 1:
+    values = levels_in_words(factors[0], [factors[0].levels[first] for first, *_ in codes])
+    if len(factors) > 1 or not values:
         return f" over the values of {names} that all cells have"
-    levels = tuple(factors[0].levels[code] for (code,) in codes)
-    return (
-        f" over the points where {condition_in_words(layout, Condition(factors[0].name, levels))}"
-    )
+    return f" over the points where {names} is {values}"
 
 
 def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
-    """Return a row for each group of lines that may be averaged, with the means at its two ends."""
-    surface = first.surface
-    are_numbers = [factor.is_number for factor in sweep.layout.factors]
-    curves = [
-        curve
-        for axis in sweep.axes(first)
-        if surface is not None
-        for cells in balanced_groups(surface.codes, axis, are_numbers)
-        if (curve := surface.curve(axis, np.isin(np.arange(len(surface.codes)), cells)))
-    ]
-    means = [(curve.means.values * curve.surface.scale).tolist() for curve in curves]
+    """Return a row for each curve of each factor's default figure, with the means at its two ends."""
+    names = []
+    curves = []
+    for axis in sweep.axes(first):
+        chart = usual_chart(sweep, [first], axis)
+        x, *others = chart.roles
+        factors = chart.layout.factors
+        averaged = some([factors[hidden].short_name for hidden in chart.averaged])
+        for curve in curves_of(first.surface, chart, x, others) if first.surface else ():
+            values = zip((factors[other] for other in others), curve.where, strict=True)
+            where = " and ".join(f"{f.short_name} is {f.text(value)}" for f, value in values)
+            name = f"{curve.factor.short_name}, where {where}" if where else curve.factor.short_name
+            names.append(f"{name} (mean over {averaged})" if averaged else name)
+            curves.append(curve)
+    shown = curves[: 2 * MAX_FACTORS]
+    means = [(curve.values * curve.surface.scale).tolist() for curve in shown]
     all_means = [value for curve_means in means for value in curve_means]
     form = table_format(all_means)
-    shown = list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]
 
-    def end(place: int, line: tuple[Curve, list[float]]) -> str:
-        curve, values = line
-        return f"{values[place]:z{form}} at {curve.factor.text(curve.levels[place])}"
+    def end(index: int, curve: Curve) -> str:
+        value = curve.values[index] * curve.surface.scale
+        return f"{value:z{form}} at {curve.factor.text(curve.level(index))}"
 
     columns: list[TableColumn[Any]] = [
-        TableColumn("factor", curves[: len(shown)], partial(_line_name, sweep.layout, curves)),
+        TableColumn("factor", names[: len(shown)]),
         TableColumn("from", shown, partial(end, 0)),
-        TableColumn("", means[: len(shown)], partial(_sparkline, among=all_means), is_text=True),
+        TableColumn("", means, partial(_sparkline, among=all_means), is_text=True),
         TableColumn("to", shown, partial(end, -1)),
     ]
     some_only = f" (the first {len(shown)} of {len(curves)})" if len(shown) < len(curves) else ""
     return ReportTable(f"{_subject(first)} along each factor{some_only}", columns)
-
-
-def _line_name(layout: Layout, curves: Sequence[Curve], curve: Curve) -> str:
-    """Return the factor of a curve, with what tells it from the other `curves` along that factor."""
-    codes = curve.surface.codes
-    factors = layout.factors
-    others = [
-        codes[other.cells] for other in curves if other.axis == curve.axis and other is not curve
-    ]
-    conditions = (
-        conditions_of_block(factors, codes[curve.cells], others, curve.axis) if others else []
-    )
-    where = " and ".join(condition_in_words(layout, condition) for condition in conditions)
-    name = f"{curve.factor.short_name}, where {where}" if where else curve.factor.short_name
-    averaged = [
-        factors[axis].short_name for axis in varying_axes(codes[curve.cells]) if axis != curve.axis
-    ]
-    return f"{name} (mean over {some(averaged)})" if averaged else name
 
 
 def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:

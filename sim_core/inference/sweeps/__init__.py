@@ -1,10 +1,9 @@
 """Find out how the results of a sweep depend on its factors, and report only supported claims.
 
 Verdicts against a baseline do not summarize a sweep of 36 points. The user wants to read "deaths
-fall with dose (60 to 20), but only where treated is true". Every part of such a
-sentence is a claim that noise or averaging can make false. So tests first decide *whether* a factor
-matters, and only then do milder checks describe *how*. See docs/explanation/statistics.md, under
-"Effects of factors", for the mathematics.
+fall with dose where treated is true (from 60 at dose 0 to 20 at 5)". Tests first decide *whether*
+a factor matters, and only then are the curves of a figure described. See
+docs/explanation/statistics.md, under "Effects of factors", for the mathematics.
 
 Terms
 -----
@@ -17,9 +16,7 @@ Terms
 - An *effect* belongs to one factor, or to a pair of factors that *interact*. It is *shown* if it is
   a finding. The factors that a factor interacts with are its *partners*.
 - A `Response` holds the effects on one outcome, and a `Sweep` holds all responses (`effect`).
-- A *curve* consists of the means at the levels of one factor. A *slice* is the curve at fixed
-  levels of some other factors. If such a factor is *fine*, with nine or more numeric levels, a
-  slice covers a *range* of its levels.
+- A *curve* consists of the means of a figure that differ in one factor alone.
 
 The order of events
 -------------------
@@ -31,17 +28,11 @@ The order of events
    looks for runs that split into two groups.
 3. `analysis` adjusts the p-values of all effects as one family, and withdraws the shapes of the
    effects that are no longer significant.
-4. When a sentence about a grid is needed, `slices` decides which claims are supported. It asks
-   `shapes` whether a curve rises or peaks, and `curve_checks` whether each slice agrees. The
-   claims are value objects (`curve_claims`), and `joining` states the block in which each claim
-   holds.
+4. When a sentence about a grid is needed, `curves` gives the curves of a figure, and tests each
+   for its shape (`shapes`), bends and plateau. `curve_groups` joins those of one shape.
 
-`answers/sweeps` puts the claims into words. With `jackknife`, the same steps judge other estimates
+`answers/sweeps` puts the groups into words. With `jackknife`, the same steps judge other estimates
 than the mean.
-
-For example, `dose` has the levels 0 to 5, and helps only if `treated` is true. Step 2 finds that the
-two factors interact. Step 4 therefore looks at two slices, of which one is flat and one rises. The
-claim is "rises with dose only where treated is true", although the mean curve simply rises.
 
 After a change here, run `python -m tests.support.statistics.claims 2000`. It checks the claims
 against surfaces whose formulas are known.

@@ -13,13 +13,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 
 import numpy as np
 
 from quorumlab.sim_core.inference.caution_kinds import Confounded
 from quorumlab.sim_core.inference.column import Column
-from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.significance.holm import EQUAL_OUTCOMES, holm_with_priority
 from quorumlab.sim_core.inference.sweeps.effect import (
     Block,
@@ -27,7 +27,7 @@ from quorumlab.sim_core.inference.sweeps.effect import (
     Response,
     Sweep,
 )
-from quorumlab.sim_core.inference.sweeps.grid import Grid, summary_of
+from quorumlab.sim_core.inference.sweeps.grid import Grid, Smallest, summary_of
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.scattered import scattered_effects
 from quorumlab.sim_core.inference.sweeps.shapes import Shape
@@ -104,17 +104,14 @@ def sweep_of(
 
 
 def _tests_of(response: Response) -> list[FactorEffect]:
-    return [*response.effects, *(effect for block in response.blocks for effect in block.effects)]
+    return [*response.effects, *(effect for block in response.blocks for effect in block)]
 
 
 def _with_next(layout: Layout, response: Response, effects: Iterator[FactorEffect]) -> Response:
     """Return the response with its `_tests_of` replaced by the next items of `effects`."""
     if response.surface is None:
         return replace(response, effects=tuple(islice(effects, len(response.effects))))
-    blocks = [
-        replace(block, effects=tuple(islice(effects, len(block.effects))))
-        for block in response.blocks
-    ]
+    blocks = [tuple(islice(effects, len(block))) for block in response.blocks]
     summary = summary_of(layout, response.metric, blocks)
     return replace(response, effects=tuple(summary), blocks=tuple(blocks))
 
@@ -158,13 +155,13 @@ def _absent(layout: Layout, column: Column) -> Iterator[FactorEffect]:
         yield FactorEffect(column.metric, (factor.name,), shape, 0.0, None, is_zero=is_zero)
 
 
-def _smallest(column: Column, smallest: SmallestEffect) -> float | None:
+def _smallest(column: Column, smallest: SmallestEffect) -> Smallest:
     if column.outcome.is_time:  # a percentage of the year 2030 is meaningless
-        return None
+        return lambda _: None
     runs = np.concatenate([*column.finite.values()])
-    return smallest.of(
+    return partial(
+        smallest.of,
         column.metric,
-        mean_of(runs),
         is_share=column.meaning.is_share or column.is_binary,
         is_bounded=bool(runs.min() >= 0 and runs.max() <= 1),
     )

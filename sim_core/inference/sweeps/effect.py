@@ -15,6 +15,7 @@ import numpy as np
 
 from quorumlab.sim_core.inference.caution_kinds import Cautions
 from quorumlab.sim_core.inference.column import Column
+from quorumlab.sim_core.inference.sweeps.curves import Chart
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.shapes import Shape
 from quorumlab.sim_core.inference.sweeps.surface import Surface
@@ -28,19 +29,12 @@ PLAIN = 1e-4
 
 MAX_CURVES = 6
 """If the second factor has more values, a heat map is clearer."""
-# Limits of the first figure: the panels, and the line styles and lines in each panel.
 MAX_PANELS = 6
-MAX_DASHES = 4
-MAX_LINES = 9
-
-SAME_AXIS = 30.0
-"""Outcomes share a panel only if their sizes are within this ratio."""
+"""The maximum number of outcomes in the first table and figure."""
 ALIKE = 0.9999
 """Above this correlation, two outcomes count as the same quantity in different units."""
 PRECEDENCE = 1.5
 """A factor is listed before a factor that was swept earlier if it is this many times as strong."""
-SUMMARIES = (".mean", ".min", ".max", ".std", ".count")
-"""Entries that describe one thing in different ways, and are not meant to be compared."""
 
 
 class Mean(NamedTuple):
@@ -91,19 +85,8 @@ class TwoGroups(NamedTuple):
     """The cell that is the clearest example."""
 
 
-@dataclass(frozen=True)
-class Block:
-    """The effects on one metric within some lines that can be compared. See `lines.py`."""
-
-    axes: tuple[int, ...]
-    """The factors that the lines run along. All factors of a full grid share its only block."""
-    surface: Surface = field(repr=False)
-    effects: tuple[FactorEffect, ...]
-    """The effects of those factors, and then of their pairs with all factors that vary here."""
-    claims: dict[int, list[Any]] = field(
-        default_factory=dict, init=False, repr=False, compare=False
-    )
-    """The claims from `slices.py` by factor, cached because several outputs need them."""
+type Block = tuple[FactorEffect, ...]
+"""The effects on one metric within some lines that can be compared. See `lines.py`."""
 
 
 @dataclass(frozen=True)
@@ -122,7 +105,7 @@ class Response:
     limit: int | None = None
     """For the length of runs: the limit of steps, if any run has reached it."""
     blocks: tuple[Block, ...] = field(default=(), repr=False)
-    """For a grid: the blocks that claims are made from on demand. `effects` summarizes them."""
+    """For a grid: the tests of each block. `effects` summarizes them."""
 
     @property
     def metric(self) -> str:
@@ -133,14 +116,6 @@ class Response:
     def repeats(self) -> str:
         """The setting or outcome that the metric equals in every run, if any."""
         return self.column.outcome.repeats
-
-    @property
-    def family(self) -> tuple[str, str, str] | None:
-        """The name, kind of outcome and unit that all entries of the metric's dictionary share."""
-        outcome = self.column.outcome
-        if not outcome.dictionary or outcome.metric.endswith(SUMMARIES):
-            return None
-        return outcome.dictionary, outcome.detail, self.column.meaning.unit
 
     @cached_property
     def runs(self) -> Values:
@@ -223,14 +198,9 @@ class Sweep:
         """The first outcome with a finding, for outputs that can show only one outcome."""
         return next((response for response in self.shown if response.has_finding), self.shown[0])
 
-    @property
-    def shown(self) -> list[Response]:
-        """The outcomes of the table and the first figure, in their order."""
-        return [response for panel in self.panels for response in panel]
-
     @cached_property
-    def panels(self) -> list[list[Response]]:
-        """The outcomes in each panel of the first figure.
+    def shown(self) -> list[Response]:
+        """The outcomes of the table and the first figure, which has a panel for each.
 
         Findings affect the choice only if there is no room for all panels. An edit therefore rarely
         changes the panels, and never changes their order.
@@ -244,41 +214,15 @@ class Sweep:
             main += [
                 response for response in varying if response.has_finding and not response.repeats
             ]
-        panels: list[list[Response]] = []
-        for response in main or varying or (told or self.responses)[:1]:
-            shared_panel = next(
-                (panel for panel in panels if self._can_join(response, panel)), None
-            )
-            if shared_panel is None:
-                panels.append([response])
-            else:
-                shared_panel.append(response)
-        by_priority = panels
-        if len(panels) > MAX_PANELS:
-            ranks = {
-                id(panel): (
-                    not any(response.has_finding for response in panel),
-                    _is_rescaled(panel, panels[:index]),
-                )
-                for index, panel in enumerate(panels)
-            }
-            by_priority = sorted(panels, key=lambda panel: ranks[id(panel)])
-        kept = {id(panel) for panel in by_priority[:MAX_PANELS]}
-        return [panel for panel in panels if id(panel) in kept]
-
-    def _can_join(self, response: Response, panel: Sequence[Response]) -> bool:
-        """Return whether outcomes are entries of one dictionary, and one axis can show them all."""
-        max_outcomes = MAX_CURVES
-        factors = self.layout.factors
-        if len(factors) > 1:  # the colours show a factor, so only the line style is left
-            x_factor, colour_factor = (factors[axis] for axis in self.axes(*self.responses)[:2])
-            max_outcomes = (
-                min(MAX_DASHES, MAX_LINES // len(colour_factor.levels)) if x_factor.is_number else 1
-            )
-        if not response.family or response.family != panel[0].family or len(panel) >= max_outcomes:
-            return False
-        sizes = [member.size for member in (*panel, response)]
-        return max(sizes) <= SAME_AXIS * min(sizes)
+        candidates = main or varying or list(told or self.responses)[:1]
+        if len(candidates) <= MAX_PANELS:
+            return candidates
+        ranks = [
+            (not response.has_finding, _is_rescaled(response, candidates[:index]), index)
+            for index, response in enumerate(candidates)
+        ]
+        kept = sorted(index for *_, index in sorted(ranks)[:MAX_PANELS])
+        return [candidates[index] for index in kept]
 
     def axes(self, *responses: Response) -> list[int]:
         """Return the factors in the order in which tables and charts use them: the strongest first.
@@ -312,26 +256,38 @@ class Sweep:
 
 
 class View(NamedTuple):
-    """One outcome as a figure shows it: at some of the points, or as another estimate than the mean."""
+    """One outcome as figures show it: at all points or in a slice, as a mean or as another estimate."""
 
     sweep: Sweep
     """The figure's points, with the outcome as the only response."""
     where: str = ""
     """The slice in words, unless the figure has all points."""
+    charts: tuple[Chart, ...] = ()
 
     @property
     def response(self) -> Response:
         """The effects on the outcome."""
         return self.sweep.responses[0]
 
+    @property
+    def lead(self) -> str:
+        """The words for the outcome in its slice."""
+        words = self.response.column.words
+        return f"where {self.where}, {words}" if self.where else words
 
-def _is_rescaled(panel: Sequence[Response], earlier: Sequence[Sequence[Response]]) -> bool:
-    """Return whether a panel is a rescaled copy of an earlier one, such as a count in percent."""
-    runs = panel[0].runs
-    for other_runs in (earlier_panel[0].runs for earlier_panel in earlier[: 2 * MAX_PANELS]):
+    @property
+    def has_all_means(self) -> bool:
+        """Whether the figures have the means of all points."""
+        return not (self.where or self.response.column.is_estimate)
+
+
+def _is_rescaled(response: Response, earlier: Sequence[Response]) -> bool:
+    """Return whether an outcome is a rescaled copy of an earlier one, such as a count in percent."""
+    runs = response.runs
+    for other_runs in (other.runs for other in earlier[: 2 * MAX_PANELS]):
         is_known = np.isfinite(runs) & np.isfinite(other_runs)
         pair = [values[is_known] / scale_of(values[is_known]) for values in (runs, other_runs)]
         can_tell = is_known.sum() > 2 and not any(map(is_constant, pair))
-        if len(panel) == 1 and can_tell and np.corrcoef(pair[0], pair[1])[0, 1] > ALIKE:
+        if can_tell and np.corrcoef(pair[0], pair[1])[0, 1] > ALIKE:
             return True
     return False

@@ -63,14 +63,21 @@ class Estimates:
         dense = noise if isinstance(noise, np.ndarray) else noise.toarray()
         return replace(self, values=self.values @ weights, noise=dense)
 
-    def selected(self, is_kept: Any) -> Estimates:
-        """Return a subset of the values. Sources that only the other values have are dropped."""
-        noise = self.noise[:, np.flatnonzero(is_kept)]
+    def differences(self, indices: Any, reference: Any) -> Estimates:
+        """Return the values at some indices minus the value at another. The noise must be dense."""
+        values = self.values[indices] - self.values[reference]
+        return replace(
+            self, values=values, noise=self.noise[:, indices] - self.noise[:, [reference]]
+        )
+
+    def selected(self, indices: Any) -> Estimates:
+        """Return the values at some indices. Sources that only the other values have are dropped."""
+        noise = self.noise[:, indices]
         if isinstance(self.freedom, float):
-            return replace(self, values=self.values[is_kept], noise=noise)
+            return replace(self, values=self.values[indices], noise=noise)
         sources = np.unique([0, *noise.nonzero()[0].tolist()])
         skewness = np.broadcast_to(self.source_skewness, self.freedom.shape)[sources]
-        return Estimates(self.values[is_kept], noise[sources], self.freedom[sources], skewness)
+        return Estimates(self.values[indices], noise[sources], self.freedom[sources], skewness)
 
     def compact(self) -> Estimates:
         """Return dense estimates with one source for each value, if no two values share a source.

@@ -10,8 +10,7 @@ the runs:
 - If all replicates give the same sums, the effect is deterministic and has no p-value. However,
   small counts, or only two replicates, can agree by chance. The rounding error of the values is
   then the noise.
-- With one run per point, the roughness of the grid serves as the noise (`_roughness`). An effect
-  that stands out from the roughness is described, but gets no p-value.
+- With one run per point, nothing is tested. Each effect is described as it is, without a p-value.
 
 Each effect ends in one of three states: it is shown and has a shape, it is known to be smaller than
 the smallest effect (`Shape.NONE`), or neither is known (`Shape.UNCLEAR`). For example, the means
@@ -23,8 +22,7 @@ The p-values are not adjusted yet. `analysis.py` does that, and can still withdr
 
 from __future__ import annotations
 
-import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import combinations
@@ -34,6 +32,7 @@ import numpy as np
 
 from quorumlab.sim_core.inference.caution_kinds import Cautions
 from quorumlab.sim_core.inference.column import RUNS_FOR_A_FACT, Column
+from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.sweeps.contrasts import Term
 from quorumlab.sim_core.inference.sweeps.effect import (
     FEW_SEEDS,
@@ -47,7 +46,6 @@ from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import (
     Codes,
     blocks_of,
-    group_codes,
     varying_axes,
 )
 from quorumlab.sim_core.inference.sweeps.shapes import (
@@ -65,24 +63,16 @@ from quorumlab.sim_core.inference.sweeps.surface import (
 )
 from quorumlab.sim_core.results.events import ROUNDING, Values, scale_of
 
-STANDS_OUT = 0.002
-"""Without replicates, an effect is described if its p-value against the roughness is below this."""
-MOST = 0.3
-"""Without replicates, a factor among several is also described from this share of the variance."""
-FEWEST_DIFFERENCES = 3
-SHORT = 12
-SPARSE = 10
-"""A grid is sparse if it has over this many times as many combinations of levels as cells.
-
-`_roughness` does not allocate an array of all combinations for a sparse grid.
-"""
+MISSED_EVENTS = 3
+"""With 95 % confidence, an event that n runs have missed has a chance below 3 / n."""
+type Smallest = Callable[[float], float | None]
+"""Returns the smallest difference that matters near a mean, if there is one."""
 
 
 class _Plan(NamedTuple):
-    """The cells of a block, the factors that its lines run along, and the terms to test."""
+    """The cells of a block, and the terms to test."""
 
     cells: Codes
-    axes: tuple[int, ...]
     terms: list[Term]
 
 
@@ -93,11 +83,8 @@ class Grid:
         self._layout = layout
         self._plans: dict[bytes, list[_Plan]] = {}
 
-    def blocks(self, column: Column, smallest: float | None) -> tuple[list[Block], Surface]:
-        """Return the effects in each block, and all means.
-
-        Differences below `smallest` do not matter.
-        """
+    def blocks(self, column: Column, smallest: Smallest) -> tuple[list[Block], Surface]:
+        """Return the effects in each block, and all means."""
         layout = self._layout
         sizes = np.array([len(column.finite.get(label, ())) for label in layout.labels])
         has_replicates = 2 * (sizes > 1).sum() > (sizes > 0).sum()
@@ -121,7 +108,7 @@ class Grid:
                 replace(effect, share=effect.share * tests.squares / total_squares)
                 for effect in effects
             )
-            blocks.append(Block(plan.axes, tests.surface, tuple(scaled)))
+            blocks.append(tuple(scaled))
         return blocks, all_tests.surface
 
     def _plans_of(self, cells: Codes) -> list[_Plan]:
@@ -143,7 +130,7 @@ class Grid:
                 Term(codes[plan_cells], term_axes, ordered)
                 for term_axes in (*combinations(axes, 1), *pairs)
             ]
-            plans.append(_Plan(plan_cells, tuple(axes), terms))
+            plans.append(_Plan(plan_cells, terms))
         return plans
 
 
@@ -151,7 +138,7 @@ def summary_of(layout: Layout, metric: str, blocks: Sequence[Block]) -> list[Fac
     """Return the clearest effect among the blocks for each factor and each pair."""
     by_factors: dict[frozenset[str], list[FactorEffect]] = {}
     for block in blocks:
-        for effect in block.effects:
+        for effect in block:
             by_factors.setdefault(frozenset(effect.factors), []).append(effect)
     names = [factor.name for factor in layout.factors]
     effects = []
@@ -162,7 +149,7 @@ def summary_of(layout: Layout, metric: str, blocks: Sequence[Block]) -> list[Fac
         if len({candidate.shape for candidate in candidates if candidate.is_shown}) > 1:
             effect = replace(effect, shape=Shape.DIFFERS)
         effects.append(effect)
-    return [_with_stronger_first(layout, effect, effects) for effect in effects]
+    return effects
 
 
 def _clearness(effect: FactorEffect) -> tuple[bool, bool, bool, bool, bool, float]:
@@ -178,24 +165,11 @@ def _clearness(effect: FactorEffect) -> tuple[bool, bool, bool, bool, bool, floa
     )
 
 
-def _with_stronger_first(
-    layout: Layout, effect: FactorEffect, effects: Sequence[FactorEffect]
-) -> FactorEffect:
-    """Order the factors of a shown interaction: numeric factors first, then by their share."""
-    if not effect.is_shown:
-        return effect
-    axes = sorted(
-        map(layout.axis, effect.factors),
-        key=lambda index: (not layout.factors[index].is_number, -round(effects[index].share, 9)),
-    )
-    return replace(effect, factors=tuple(layout.factors[axis].name for axis in axes))
-
-
 class _Tests:
     """Tests the means of one metric in the cells that have them."""
 
     def __init__(
-        self, layout: Layout, column: Column, cells: Codes, *, smallest: float | None, has_all: bool
+        self, layout: Layout, column: Column, cells: Codes, *, smallest: Smallest, has_all: bool
     ) -> None:
         """`has_all` is False if points with a single run have been left out."""
         self._layout = layout
@@ -206,7 +180,8 @@ class _Tests:
         self._scale = scale_of(*column.finite.values())
         self._samples = [column.finite[label] / self._scale for label in self._labels]
         self._sizes = np.array([len(values) for values in self._samples])
-        self._smallest = (smallest or 0.0) / self._scale
+        self._smallest_at = smallest
+        self._smallest = self._margin_of(mean_of(np.concatenate([*column.finite.values()])))
         runs = np.concatenate(self._samples)
         self.squares = max(float(((runs - runs.mean()) ** 2).sum()), ROUNDING**2)
         self._gaps = np.diff(np.unique(runs))
@@ -226,19 +201,28 @@ class _Tests:
         )
         has_large_means = are_apart(self._samples, APART)
         if self._is_single:
-            errors = np.full(len(cells), _roughness(values, self._codes))
-            if is_by_ratios:
-                errors = values * _roughness(np.log(values), self._codes)
-            self._means = with_errors(values, errors, 1.0)
+            self._means = with_errors(values, np.zeros(len(cells)), 1.0)
         self.surface = Surface(
-            layout,
-            self._codes,
+            {label: cell for cell, label in enumerate(self._labels)},
             self._means,
             self._scale,
             is_by_ratios,
             has_large_means,
             has_log_axis,
+            self._is_single,
+            self._margin_at,
         )
+
+    def _margin_of(self, mean: float) -> float:
+        return (self._smallest_at(mean) or 0.0) / self._scale
+
+    def _margin_at(self, value: float) -> float:
+        if self._is_single:  # without a test, only equal values are level
+            return 0.0
+        margin = self._margin_of(value * self._scale)
+        if self._column.is_binary:
+            margin -= MISSED_EVENTS / self._sizes.min() / self._scale
+        return min(margin, value / 10) if self.surface.is_by_ratios else margin
 
     def effect(self, term: Term) -> FactorEffect:
         effect = self._tested(term)
@@ -253,7 +237,7 @@ class _Tests:
         sums = means.combined(term.contrasts)
         fitted = term.fitted(means.values)
         isolated = term.isolated(means.values)
-        if np.abs(fitted).max() <= ROUNDING and (sums.is_exact or self._is_single):
+        if np.abs(fitted).max() <= ROUNDING and sums.is_exact:
             is_zero = self._has_all and bool(np.abs(isolated).max() <= ROUNDING)
             return replace(
                 effect,
@@ -273,12 +257,8 @@ class _Tests:
             self.surface.has_large_means and self._is_plain(term, list(map(np.log, self._samples)))
         )
         is_shown = p is None or p < self._alpha or is_plain
-        if self._is_single:
-            is_large = share >= MOST and len(term.axes) == 1 < len(varying_axes(self._codes))
-            is_shown = p is None or p < STANDS_OUT or is_large
-            p = None
-            # If only a few of many runs have a value, they give too poor an estimate of the noise.
-            is_shown = is_shown and 2 * self._sizes.sum() >= self._n_runs
+        if self._is_single:  # a few values among many runs do not describe their points
+            is_shown = 2 * self._sizes.sum() >= self._n_runs
         can_be_small = self._has_all and not self._is_single and not self.surface.is_by_ratios
         is_small = can_be_small and self._is_small(term, sums, isolated)
         shape = Shape.DIFFERS if is_shown else Shape.NONE if is_small else Shape.UNCLEAR
@@ -338,7 +318,7 @@ class _Tests:
         return bool(np.ptp(term.fitted(self._means.values)) + 2 * margin < self._smallest)
 
     def _with_shape(self, effect: FactorEffect, term: Term) -> FactorEffect:
-        """Add the shape of the mean over all other factors. `slices.py` refines this shape."""
+        """Add the shape of the mean over all other factors."""
         factor = self._layout.factors[term.axes[0]]
         profile = self._means.combined(term.profile)
         levels = [factor.levels[code] for code in term.levels[0]]
@@ -364,36 +344,3 @@ class _Tests:
         pair = [self._labels[line[place]] for place in sorted((lowest, highest))]
         cautions = [*column.cautions_for(*pair), column.why_withheld(column.evidence(*pair))]
         return tuple(filter(None, cautions))
-
-
-def _roughness(means: Values, codes: Codes) -> float:
-    """Return the standard deviation of single runs around a smooth surface.
-
-    Third-order differences remove the smooth trend, and their median is robust to a jump. A grid
-    that is too small for such differences counts as smooth.
-    """
-    axes = varying_axes(codes) or [0]
-    codes = np.array([np.unique(codes[:, axis], return_inverse=True)[1] for axis in axes]).T
-    if math.prod((codes.max(axis=0) + 1).tolist()) > SPARSE * len(means):
-        longest = int(codes.max(axis=0).argmax())  # a row for each line along that factor
-        codes = np.array([group_codes(codes, [longest]), codes[:, longest]]).T
-    differences = np.full(codes.max(axis=0) + 1, np.nan)
-    differences[tuple(codes.T)] = means
-    orders = [0] * differences.ndim
-    upper_bound = math.inf
-    if differences.ndim == 1 and 1 < len(means) < SHORT:  # a jump spoils most third differences
-        upper_bound = (
-            float(np.abs(np.diff(differences[np.isfinite(differences)])).min()) * len(means) / 2
-        )
-    for _ in range(3):
-        axis = max(
-            range(differences.ndim),
-            key=lambda dim: (differences.shape[dim] > 1, -orders[dim], differences.shape[dim]),
-        )
-        differences = np.diff(differences, axis=axis)
-        orders[axis] += 1
-    differences = differences[np.isfinite(differences)]
-    if len(differences) < FEWEST_DIFFERENCES:
-        return 0.0
-    gain = math.sqrt(math.prod(math.comb(2 * order, order) for order in orders))
-    return min(upper_bound, float(np.median(np.abs(differences))) / 0.6745 / gain)

@@ -70,39 +70,6 @@ def blocks_of(codes: Codes, axis: int) -> list[Codes]:
     return sorted(blocks, key=lambda block: (-len(block), block[0]))
 
 
-def balanced_groups(codes: Codes, axis: int, are_numbers: Sequence[bool]) -> list[Codes]:
-    """Return the cells of each group of lines that may be averaged: a full grid within one block.
-
-    `are_numbers` says which factors are numeric. In a tie, the lines are split by a non-numeric
-    factor, such as the algorithm.
-    """
-    groups = []
-    for cells in blocks_of(codes, axis):
-        lines = group_codes(codes[cells], [axis])
-        level_set_ids: dict[frozenset[int], int] = {}
-        line_set_ids = [
-            level_set_ids.setdefault(levels, len(level_set_ids))
-            for levels in _levels(lines, codes[cells, axis])
-        ]
-        for set_id in range(len(level_set_ids)):
-            groups += _full_grids(
-                codes, cells[np.array(line_set_ids)[lines] == set_id], axis, are_numbers
-            )
-    return groups
-
-
-def _full_grids(codes: Codes, cells: Codes, axis: int, are_numbers: Sequence[bool]) -> list[Codes]:
-    """Split lines with equal levels into full grids, by the factor with the fewest values."""
-    if is_complete(codes[cells]):
-        return [cells]
-    others = [other for other in varying_axes(codes[cells]) if other != axis]
-    chosen = min(
-        others, key=lambda other: (len(np.unique(codes[cells, other])), are_numbers[other])
-    )
-    parts = [cells[codes[cells, chosen] == code] for code in np.unique(codes[cells, chosen])]
-    return [group for part in parts for group in _full_grids(codes, part, axis, are_numbers)]
-
-
 def _levels(lines: Codes, codes: Codes) -> list[frozenset[int]]:
     """Return the level codes of each line, given the line and the level code of each cell."""
     line_levels: list[set[int]] = [set() for _ in range(lines.max() + 1)]

@@ -20,8 +20,8 @@ predicted 10 a is subtracted, the rise with b is obvious.
 A sample may be run for each value of a swept factor. The points of one *sample* then share their error
 of fit, so they are held out together, and count once in the tests of the sampled factors and of pairs.
 
-Scattered points have no slices. A sentence therefore describes only the mean curve. If the factor
-interacts, the sentence says "on average", and names no optimum (`clauses.clause_of_effect`).
+Scattered points have no lines. A sentence therefore describes only the mean curve. If the factor
+interacts, the sentence says "on average", and names no optimum (`answers/sweeps/sentences.py`).
 
 Polynomials separate single factors from pairs exactly. With them, the lasso finds the interaction in
 Ishigami's function from 64 points.

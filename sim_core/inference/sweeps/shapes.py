@@ -28,7 +28,6 @@ import numpy as np
 from quorumlab.sim_core.inference.significance.t_tests import p_of_t
 from quorumlab.sim_core.inference.sweeps.estimates import Estimates, averaging
 from quorumlab.sim_core.inference.sweeps.lines import Codes
-from quorumlab.sim_core.results.courses import n_swings
 from quorumlab.sim_core.results.events import Values
 
 MAX_COMPARED = 32
@@ -144,8 +143,3 @@ def landmarks_of(shape: Shape, means: Values) -> list[int]:
     last = len(means) - 1
     turns = {Shape.RISES: [], Shape.FALLS: [], Shape.PEAKS: [highest], Shape.DIPS: [lowest]}
     return [0, *turns[shape], last] if shape in turns else [lowest, highest]
-
-
-def has_waves(means: Values) -> bool:
-    """Return whether means go up and down: they pass between low and high at least three times."""
-    return n_swings(means) >= 3

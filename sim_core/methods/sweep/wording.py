@@ -7,7 +7,8 @@ from typing import Any
 
 from quorumlab.sim_core.answers.comparisons.legends import family_in_words
 from quorumlab.sim_core.answers.statements import text_of
-from quorumlab.sim_core.answers.sweeps.sentences import on_response
+from quorumlab.sim_core.answers.sweeps.as_drawn import usual_view_of
+from quorumlab.sim_core.answers.sweeps.sentences import described, on_view
 from quorumlab.sim_core.inference.differences import SignificanceTest
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.findings import Report
@@ -97,7 +98,7 @@ def _with_values(factor: Factor) -> str:
     return f"{factor.short_name} ({joined(texts)})"
 
 
-def _on_effects(sweep: Sweep, alpha: float) -> Iterator[Sentence]:
+def _on_effects(report: Report, sweep: Sweep) -> Iterator[Sentence]:
     """Say how the effects were found, and what the first is."""
     if not sweep.layout.is_grid:
         yield "The effects of the factors were separated by a lasso on Legendre polynomials of their ranks, with five-fold cross-validation."
@@ -106,13 +107,14 @@ def _on_effects(sweep: Sweep, alpha: float) -> Iterator[Sentence]:
         yield Cited(
             "The effects of the factors and of their pairs were tested by analysis of variance, allowing for "
             "unequal variances and shared seeds, and with more weight on smooth trends. The family-wise level "
-            f"was {alpha:g}, with Holm's correction over {span_of([n_tests], 'test')} (Holm 1979).",
+            f"was {report.question.alpha:g}, with Holm's correction over {span_of([n_tests], 'test')} (Holm 1979).",
             "Holm 1979",
         )
     else:
         yield "The effects of the factors were described without tests."
     if (first := sweep.lead).shown:
-        yield f"In these runs, {text_of(on_response(sweep, first))}."
+        view, *_ = report.views_of(first) or [usual_view_of(sweep, first)]
+        yield f"In these runs, {text_of(on_view(view, described(view)))}."
 
 
 def _scenario(label: str, values: Mapping[str, str]) -> str:
@@ -140,7 +142,7 @@ def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]
     ]:
         yield f"Summaries were chosen from the courses of the series, before any comparison: {joined(chosen, '; ')}."
     if report.sweep is not None and report.is_sweep:
-        yield from _on_effects(report.sweep, report.question.alpha)
+        yield from _on_effects(report, report.sweep)
     if report.uncertainty is not None and report.verdicts.comparisons:
         yield f"For {metrics}, we report the mean difference from {report.verdicts.baseline}, the central {level} of the differences over the draws, and the shares of draws in which the difference was negative and positive."
     elif report.verdicts.n_tests:

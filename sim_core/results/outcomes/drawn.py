@@ -3,8 +3,9 @@
     a figure has                    its outcomes
     `y: max(ill) / size`            that value, which is computed if it is no outcome yet
     `y: state`, a category          the outcomes that were chosen for its values
-    `x: step, y: 100 * ill`         the outcomes that were chosen for `ill`, such as its peak
+    `x: step, y: ill`               the outcomes that were chosen for `ill`, such as its peak
     the same, with only one point   also the first value, if the last one was chosen
+    `x: step, y: 100 * ill / size`  the formula of those outcomes, such as `100 * max(ill) / size`
     `y: each(waits), kind: box`     the mean of each run's items
 
 The other outcomes stay in all tables. See `Meanings.is_told` for those that still get a sentence.
@@ -12,7 +13,9 @@ The other outcomes stay in all tables. See `Meanings.is_told` for those that sti
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+import re
+from collections.abc import Collection, Mapping, Sequence
+from itertools import chain
 
 import numpy as np
 
@@ -56,7 +59,13 @@ def with_drawn_outcomes(ledger: Ledger, runs: Runs) -> Runs:
     evaluated = runs
     of_lists = [outcome for outcomes in means.values() for outcome in outcomes]
     starts = _starts(runs, [name for name in meanings.figures if name not in (*final, *means)])
-    wanted = dict.fromkeys([*final, *(outcome.name for outcome in (*of_lists, *starts.values()))])
+    formulas = {
+        name: _formula_outcomes(name, chosen, runs)
+        for name in meanings.figures
+        if name not in (*final, *means, *known) and arithmetic_in(name)
+    }
+    further = (*of_lists, *starts.values(), *chain.from_iterable(formulas.values()))
+    wanted = dict.fromkeys([*final, *(outcome.name for outcome in further)])
     for name in (name for name in wanted if name not in known):
         evaluated = _with_value(ledger, evaluated, name)
     names = evaluated.names
@@ -70,6 +79,8 @@ def with_drawn_outcomes(ledger: Ledger, runs: Runs) -> Runs:
         outcomes = _made_of(_operands(name), chosen)
         if name in starts and _varies(evaluated, starts[name].name):  # a fixed start is no result
             outcomes.insert(0, starts[name])
+        elif name in formulas:
+            outcomes = [outcome for outcome in formulas[name] if outcome.name in names]
         elif name in means:
             outcomes = [outcome for outcome in means[name] if outcome.name in names]
         elif name in final and name in names:
@@ -118,6 +129,38 @@ def _with_value(ledger: Ledger, runs: Runs, name: str) -> Runs:
 def _operands(name: str) -> Sequence[str]:
     formula = arithmetic_in(name)
     return formula.operands if formula else [name]
+
+
+def _formula_outcomes(formula: str, chosen: Sequence[Outcome], runs: Runs) -> list[Outcome]:
+    """Return the outcomes of a formula that a figure draws over time.
+
+    The peaks of several series may lie at different times, so their formula gets its last value.
+    """
+    results = [name for name in _operands(formula) if any(o.metric == name for o in chosen)]
+    own = [outcome for outcome in _made_of(results, chosen) if outcome.metric in results]
+    outcomes = []
+    if len(results) > 1 or any(outcome.name == outcome.metric for outcome in own):
+        lists = {name: last_of(name) for name in results if name in runs.meanings.lists}
+        name = _substituted(formula, lists)
+        outcomes.append(Outcome(name, name, words=f"{formula} at the end", is_given=True))
+    for outcome in own if len(results) == 1 else ():
+        if outcome.is_time:
+            outcomes.append(outcome)
+        elif outcome.name != outcome.metric and outcome.statistic != Statistic.SPREAD:
+            name = _substituted(formula, {outcome.metric: outcome.name})
+            outcomes.append(Outcome(name, name, is_given=True))
+    return outcomes
+
+
+def _substituted(formula: str, operands: Mapping[str, str]) -> str:
+    """Return a formula with some of its operands replaced.
+
+    >>> _substituted("100 * ill / (ill + still)", {"ill": "max(ill)"})
+    '100 * max(ill) / (max(ill) + still)'
+    """
+    longest_first = sorted(_operands(formula), key=len, reverse=True)
+    pattern = rf"(?<![\w.])({'|'.join(map(re.escape, longest_first))})(?![\w.(])"
+    return re.sub(pattern, lambda found: operands.get(found[1], found[1]), formula)
 
 
 def _lists_of(name: str, drawings: Sequence[Drawing], runs: Runs) -> list[str]:

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.settings.figures import Figure
 
 
 class Drawing(NamedTuple):
     """How a figure shows one result."""
 
+    figure: Figure
     y: str
     x: str | None
     factors: tuple[str, ...]
@@ -25,8 +29,3 @@ class Drawing(NamedTuple):
     def shows_means(self) -> bool:
         """Whether the figure has the means themselves."""
         return self.estimator == "mean" and not self.relative_to
-
-    @property
-    def is_plain(self) -> bool:
-        """Whether the figure has the means of all points."""
-        return self.shows_means and not self.where

@@ -48,24 +48,31 @@ def sentences(name, *lines):
 def test_formula_of_a_figure_is_the_outcome_and_the_others_are_only_named():
     figures = "figures: {f: {x: size, y: [cost / size**2, 12 / size]}}"
     first, rest = sentences("formula", SWEEP, figures)
-    assert first == "cost / size**2 falls with size (12 to 3)"
+    assert first == "cost / size**2 falls with size (from 12 at size 1 through 6 at 2 to 3 at 4)"
     assert rest == "cost and max(ill) also depend on size"
     means = quorumlab.load("formula").means
     assert means["cost / size**2"].tolist() == [12, 6, 3]
     assert means["max(ill)"].tolist() == [5, 10, 20]
 
 
+def test_formula_over_time_is_evaluated_before_it_is_described():
+    figures = "figures: {f: {x: step, y: [cost / size**2, ill / size**2], color: size}}"
+    first, second, *_ = sentences("share", SWEEP, figures)
+    assert first.startswith("cost / size**2 at the end falls with size (from 12 at size 1 ")
+    assert second.startswith("max(ill) / size**2 falls with size (from 5 at size 1 ")
+
+
 def test_figure_over_time_stands_for_the_outcomes_of_its_series():
-    first, *rest = sentences("course", SWEEP, "figures: {f: {x: step, y: 2 * ill, color: size}}")
-    assert first == "the peak of ill rises with size (5 to 20)"
+    first, *rest = sentences("course", SWEEP, "figures: {f: {x: step, y: ill, color: size}}")
+    assert first == "the peak of ill rises with size (from 5 at size 1 to 20 at 4)"
     assert "cost also depends on size" in rest
 
 
 def test_metric_with_a_direction_keeps_its_best_point():
     lines = SWEEP, "figures: {f: {x: size, y: max(ill)}}", "metrics: {cost: lower}"
     first, second, best = sentences("best", *lines)
-    assert first.endswith("ill rises with size (5 to 20)")
-    assert second.endswith("rises with size (12 to 48)")
+    assert first.endswith("ill rises with size (from 5 at size 1 to 20 at 4)")
+    assert second.endswith("rises with size (from 12 at size 1 to 48 at 4)")
     assert best.startswith("size 1 has the lowest")
 
 
@@ -127,8 +134,8 @@ figures: {{f: {figure}}}
 
 
 def quoted(pattern, answer):
-    """Return the two numbers that follow a pattern in brackets."""
-    found = re.search(rf"{pattern} \(([\d.]+) to ([\d.]+)\)", answer)
+    """Return the means at the two ends of the curve that follows a pattern."""
+    found = re.search(rf"{pattern} \(from ([\d.]+) at [^)]* to ([\d.]+) at ", answer)
     assert found, answer
     return pytest.approx([float(found[1]), float(found[2])], rel=0.02)
 
@@ -223,4 +230,5 @@ figures: {f: {x: t, y: v, color: a}}
     write({"log.py": model, "conf/study/log.yaml": study})
     done = attempt("+study=log", "experiment.name=log", "output.tables=true")
     found = [line.strip() for line in done.out.splitlines() if line.startswith("•")]
-    assert found == ["• level rises with a (2 to 6)"]
+    assert found == ["• level rises with a (from 2 at a 1 to 6 at 3)"]
+    assert "The time axis is the model's t." in done.out

@@ -85,7 +85,9 @@ def test_verdict_on_a_grid_starts_with_the_answer_and_fits_one_screen(tmp_path, 
     assert reading == "each row is one run; 12 points with 10 runs each"
     assert question == "grid.csv: How do the results depend on a and b?"
     assert lines[0].startswith("• cost dips near b 3")
-    assert lines[2].startswith("• 2,3 has the lowest mean cost")
+    bullets = [line for line in lines if line.startswith("•")]
+    assert bullets[1].startswith("• cost is lowest at b 3 where a is 1")
+    assert bullets[2].startswith("• 2,3 has the lowest mean cost")
     assert len(lines) <= 24
     assert max(map(len, lines)) <= 80
     page = (tmp_path / "page.html").read_text()

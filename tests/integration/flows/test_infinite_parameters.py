@@ -107,7 +107,8 @@ def test_inside_other_values():
 
 def test_every_output_has_the_number(tmp_path_factory):
     done = run(*INLINE, model="m.py:f", parameters={"limit": LIMITS}, name="e", quiet=True)
-    assert "y rises with limit (-1.57 to 1.57)" in done.answer
+    assert "y rises with limit (from -1.57 at limit -inf " in done.answer
+    assert " to 1.57 at inf)" in done.answer
     assert "-inf" in done.plot("y").to_json()
     assert set(pd.read_parquet(done.folder / "runs.parquet")["parameters.limit"]) == set(LIMITS)
     summary = strict_json((done.folder / "summary.json").read_text())

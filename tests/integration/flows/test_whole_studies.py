@@ -79,7 +79,7 @@ def test_same_points_give_the_same_claims_as_a_study_a_table_and_a_result_file()
     runs[["size", "tries", "loss", "seed", "used"]].to_csv("runs.csv", index=False)
     of_file = claims("runs.csv", "--point", "size,tries,loss", "--seed", "seed")
     assert claims("both") == claims("table") == of_file
-    assert "rises with size" in of_file
+    assert any(clause.startswith("rises with size") for clause in of_file)
 
 
 def test_curve_of_a_factor_has_only_its_own_lines():

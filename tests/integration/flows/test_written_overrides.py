@@ -54,7 +54,7 @@ def words_for_a_shell(command):
 def test_a_name_with_a_space_is_swept(key):
     words = "-m", "--model", "m.py:rates", f"parameters.p.{key}=1,2,3", "experiment.name=e"
     said = call("run", *words, *QUICK, "parameters.p.km/h=10", "output.tables=true")
-    assert "total rises with Birth rate (11 to 13)" in said.out
+    assert "total rises with Birth rate (from 11 at Birth rate 1 to 13 at 3)" in said.out
     assert load("e").means["p.Birth rate"].tolist() == [1, 2, 3]
 
 

@@ -74,7 +74,7 @@ def test_libraries_stay_and_a_sweep_goes_through_every_service(shell, wheel, sou
         quorumlab run -m --model bank.py:Bank parameters.income=1,2,3 parameters.savers=1,2,3 \
             simulation.steps=10 2>&1
     """)
-    for name in ("income", "savers"):  # the other one is 2 on average
-        assert f"rises with {name} (20 to 60)" in output, output
+    for name in ("income", "savers"):  # the other one is 3 in the steepest curve
+        assert f"(from 30 at {name} 1 to 90 at 3)" in output, output
     assert "warning" not in output
     assert len([*tmp_path.glob("workspace/experiments/*/report.html")]) == 2

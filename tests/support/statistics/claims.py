@@ -1,41 +1,47 @@
 """An oracle for what a sweep claims. It draws a surface with a known formula, adds noise, and checks
 every claim of the answer against the formula. As a program, it prints the share of false answers.
 
-python -m tests.support.statistics.claims 2000 [FIRST_SEED] [--show] [--parts] [--fine]
+python -m tests.support.statistics.claims 2000 [FIRST_SEED] [--show] [--parts] [--fine] [--skewed]
 
-With `--fine`, two factors have 10 to 30 values each, and three or five replicates. A claim that names a
-range of a partner in place of one value is about the mean of its lines.
+Half of the surfaces share their seeds. With `--fine`, two factors have 10 to 30 values each, and three or
+five replicates. With `--skewed`, 30 replicates have lognormal noise. With `--parts`, only some points are
+run: a union of grids, a grid with control points, sweeps around a base, or a grid with gaps.
 
-With `--parts`, only some points of the surface are run: a union of grids, a grid with control points, sweeps
-around a base, or a grid with gaps. Only those points count. A claim must hold on each line that has all the
-values of its region, and no shorter line may contradict it. An answer has *missed* a factor if it is silent on a line that changes by ten times
-the noise.
+A direction, turn, bend or "level" must hold for the true means of each curve that it is said of. Every
+number in the sentence must be in the CSV file of a default figure. An answer has *missed* a factor if it
+is silent on a line that changes by ten times the noise.
 
 `within.py` checks studies whose runs return some of the factors as rows.
-
-The checks share no code with the analysis. They look at *lines*: the true values along one factor,
-with all others fixed. A claim that does not say "on average" must hold on every line of its region.
-A deviation counts from a tenth of the line's change on (`SLACK`), whatever the noise is.
 """
 
+import io
+import re
 import sys
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import compress
 
 import numpy as np
+import pandas as pd
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.inference.sweeps.ranges import Range
-from quorumlab.sim_core.inference.sweeps.slices import description_of
+from quorumlab.sim_core.answers.pictures.descriptions import descriptions_of
+from quorumlab.sim_core.answers.sweeps.as_drawn import usual_view_of
+from quorumlab.sim_core.answers.sweeps.sentences import described
+from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.results.runs import Runs
 from tests.support.statistics.sweeps import grid, report_of, runs_of
 
 SLACK = 0.1
+"""A turn is misplaced if it is neither beside the true one, nor within this share of the range of it."""
+SETBACK = 0.25
 OVERALL = 0.5
-"""Even a line that rises "overall" may not fall back by more than this share of its range."""
-FLAT_LINE = 0.2
-"""A line is flat beside others if it has at most this share of their largest change."""
+"""The shares of its range by which a curve may go back if it rises, and if it rises "overall"."""
+LEVEL = 0.05
+"""Level means are within this share of the last one."""
+STRAIGHT = 0.02
+"""A bend is false if the true mean is within this share of the range of a straight line."""
+NUMBER = re.compile(r"(?<![\w.])-?\d+(?:,\d{3})*(?:\.\d+)?(?:e[-+]\d+)?")
 CURVES = {
     "line": lambda u, _: u,
     "convex": lambda u, _: u**3,
@@ -61,35 +67,16 @@ class Surface:
     noise: np.ndarray
     """The standard deviation of a run at each point."""
 
-    def lines(self, factor, where=(), of=None):
-        """Return `[lines, levels]` of the truth. `where` pairs factors with their allowed values."""
-        is_run = self._lines(self.is_run, factor, where)
-        values = self._lines(self.truth if of is None else of, factor, where)
-        return values[is_run.sum(axis=1) > 1]
-
-    def _lines(self, values, factor, where):
-        for name, allowed in where:
-            places = [self.levels[name].index(level) for level in allowed]
-            values = np.take(values, places, axis=[*self.levels].index(name))
+    def lines(self, factor, values):
+        """Return `[lines, levels]` of an array with the shape of the truth."""
         values = np.moveaxis(values, [*self.levels].index(factor), -1)
         return values.reshape(-1, values.shape[-1])
 
-    def along(self, factor, where):
-        """Return the surface with only those values of a factor that some of its lines have."""
-        places = np.flatnonzero(self.lines(factor, where, of=self.is_run).any(axis=0))
-        axis = [*self.levels].index(factor)
-        arrays = {n: getattr(self, n).take(places, axis) for n in ("truth", "is_run", "noise")}
-        levels = self.levels | {factor: [self.levels[factor][place] for place in places]}
-        return replace(self, levels=levels, **arrays)
-
-    def judged(self, values):
-        """Values that span powers of ten count by their ratios."""
-        run = self.truth[self.is_run]
-        is_wide = run.min() > 0 and run.max() > 100 * run.min()
-        return np.log(values) if is_wide else values
+    def true_mean(self, settings):
+        return self.truth[tuple(own.index(settings[name]) for name, own in self.levels.items())]
 
 
-def draw(seed, *, has_parts=False, is_fine=False):
+def draw(seed, *, has_parts=False, is_fine=False, is_skewed=False):
     rng = np.random.default_rng(seed)
     n_factors = 2 if is_fine else int(rng.integers(2 if has_parts else 1, 4))
     family = str(rng.choice(ONE_FACTOR if n_factors == 1 else FAMILIES))
@@ -110,6 +97,9 @@ def draw(seed, *, has_parts=False, is_fine=False):
         replicates = 3 if replicates == 5 else 5
     sd = float(np.exp(rng.uniform(np.log(0.01), np.log(0.3))))
     noise = sd * rng.normal(size=(replicates, *truth.shape))
+    if is_skewed:  # the mean is the root of e, and the standard deviation 2.16
+        replicates = 30
+        noise = sd * (rng.lognormal(size=(replicates, *truth.shape)) - np.exp(0.5)) / 2.16
     if shares_seeds:  # common random numbers move all points of a seed together
         noise += sd * rng.normal(size=(replicates, *[1] * n_factors))
     is_run = _some_points(rng, truth.shape) if has_parts else np.ones(truth.shape, dtype=bool)
@@ -193,39 +183,51 @@ def _formula(rng, family, units):
 
 
 def faults(surface):
-    """Return the kinds of false claim in the answer, the number of its claims, and its text."""
-    return faults_of_report(surface, report_of(surface.runs))
+    """Return the kinds of false claim in the answer, the kinds of all its claims, and its text."""
+    report = report_of(surface.runs)
+    points = surface.runs.points
+    truths = {label: surface.true_mean(own.config["parameters"]) for label, own in points.items()}
+    tables = []
+    if report.sweep is not None and report.sweep.layout.is_grid:
+        figures = descriptions_of(Source(surface.runs, report.sweep), report.sweep.layout, report)
+        tables = [table for figure in figures for table in figure.tables]
+    return faults_of_report(surface, report, truths, tables=tables)
 
 
-def faults_of_report(surface, report, metric="y"):
+def faults_of_report(surface, report, truths, metric="y", tables=()):
+    """Return the result of `faults`. `truths` has each point's true mean, and `tables` the figures."""
     if report.sweep is None:
         return ["missed"] if _strong_factors(surface) else [], [], "no layout"
     (response,) = (each for each in report.sweep.responses if each.metric == metric)
-    found = description_of(report.sweep, response)
-    claims = [claim for own in found.claims.values() for claim in own]
-    false = [fault for claim in claims for fault in _faults_of(surface, claim)]
-    if found.extreme is not None:
-        sign = 1 if found.extreme.shape == "peaks" else -1
-        point = surface.runs.point[0].config["parameters"] | found.extreme.settings
-        scores = sign * surface.judged(surface.truth)
-        place = tuple(own.index(point[name]) for name, own in surface.levels.items())
-        if scores[surface.is_run].max() - scores[place] > SLACK * np.ptp(scores[surface.is_run]):
-            false.append("best point")
-    for effect in response.effects:
-        if (
-            len(effect.factors) == 1
-            and effect.is_zero
-            and np.ptp(surface.along(*effect.factors, ()).lines(*effect.factors), axis=1).any()
-        ):
-            false.append("no effect")
-        is_told = effect.is_shown and len(effect.factors) == 2 and not found.explains(effect)
-        if is_told and not _interact(surface, *effect.factors):
-            false.append("interaction")
-    text = " ".join(answer_of(report).texts)
+    statements = answer_of(report).statements
+    false = []
+    claims = []
+    found = described(usual_view_of(report.sweep, response))
+    for description in filter(None, found.values()):
+        for group in description.groups:
+            for kind, is_true in _claims_of(description, group, truths, tables):
+                claims.append(kind)
+                false += [] if is_true else [kind]
+    sentences = (each.claim for each in statements if each.clauses)
+    if tables and not all(_is_in_files(sentence, tables) for sentence in sentences):
+        false.append("number")
     told = {name for effect in (*response.shown, *response.unconfirmed) for name in effect.factors}
     if _strong_factors(surface) - told:
         false.append("missed")
-    return false, claims, text
+    return false, claims, " ".join(each.text for each in statements)
+
+
+def _is_in_files(sentence, tables):
+    """Return whether each number is a mean or a factor's value in a CSV file, to its printed digits."""
+    files = [pd.read_csv(io.StringIO(table.to_frame().to_csv(index=False))) for table in tables]
+    columns = (own[name] for own in files for name in own if name in ("value", *"abc"))
+    known = pd.to_numeric(pd.concat(columns), errors="coerce").dropna().to_numpy()
+    for text in NUMBER.findall(re.sub(r"for \d+ of the \d+", "", sentence)):
+        digits, _, exponent = text.replace(",", "").partition("e")
+        unit = 10.0 ** (int(exponent or 0) - len(digits.partition(".")[2]))
+        if np.abs(known - float(text.replace(",", ""))).min() > 0.5001 * unit:
+            return False
+    return True
 
 
 def _strong_factors(surface):
@@ -233,120 +235,94 @@ def _strong_factors(surface):
     found = set()
     for name in surface.levels:
         arrays = (
-            surface.lines(name, of=own) for own in (surface.truth, surface.noise, surface.is_run)
+            surface.lines(name, own) for own in (surface.truth, surface.noise, surface.is_run)
         )
         for line, noise, is_run in zip(*arrays, strict=True):
-            if np.ptp(line[is_run]) >= 10 * noise[is_run].max():
+            if is_run.sum() > 1 and np.ptp(line[is_run]) >= 10 * noise[is_run].max():
                 found.add(name)
     return found
 
 
-def _interact(surface, first, second):
-    """Return whether two factors fail to add up, in their values or in their ratios."""
-    down, across = ([*surface.levels].index(name) for name in (first, second))
-    scales = surface.truth, surface.judged(surface.truth)
-    return any(abs(np.diff(np.diff(own, axis=down), axis=across)).max() > 1e-9 for own in scales)
+def _true_curve(curve, truths):
+    """Return the true means of a curve's points, by the factor's value."""
+    labels = {cell: label for label, cell in curve.surface.cells.items()}
+    values = pd.Series([truths[labels[cell]] for cell in curve.cells])
+    return values.groupby([curve.level(mark) for mark in curve.marks], sort=False).mean()
 
 
-def _faults_of(surface, claim):
-    everywhere, surface = surface, surface.along(claim.factor, claim.where)
-    levels = surface.levels[claim.factor]
-    lines = _whole_lines(surface, claim.factor, claim.where)
-    if claim.is_average:  # every line counts in a mean, and not only those that happen to be whole
-        lines = surface.lines(claim.factor, claim.where)
-    judged = surface.judged(lines)
-    if claim.is_average:
-        judged = judged.mean(axis=0, keepdims=True)
-    is_shaped = all(_has_shape(line, claim, levels) for line in judged)
-    if not is_shaped or (not claim.is_average and _is_contradicted(surface, claim, levels)):
-        yield "shape"
-    if claim.is_only_there:
-        every, own = (_changes(everywhere, claim.factor, where) for where in ((), claim.where))
-        if (every > FLAT_LINE * every.max()).sum() > (own > FLAT_LINE * every.max()).sum():
-            yield "only"
-    if (most := claim.strongest) is not None:
-        allowed = dict(claim.where).get(most.factor, surface.levels[most.factor])
-        slices = {x: _at(surface, claim, most.factor, x) for x in (*allowed, most.level)}
-        sizes = {x: np.ptp(own.mean(axis=0)) for x, own in slices.items() if len(own)}
-        if isinstance(most.level, Range):  # the largest change must lie within it
-            inner = [x for x in allowed if most.level.low <= x <= most.level.high and x in sizes]
-            sizes[most.level] = max(map(sizes.get, inner), default=0.0)
-        if (
-            sizes[most.level] < (1 - 2 * SLACK) * max(sizes.values())
-            or np.ptp([*sizes.values()]) < 1e-9
-        ):
-            yield "strongest"
+def _claims_of(description, group, truths, tables):
+    """Yield the kind of each claim on a group of curves, and whether it is true."""
+    factor = description.words.factor
+    lines = {
+        c.where: _true_curve(c, truths) for c in description.curves if c.where in group.members
+    }
+    if factor.is_number:
+        lines = {where: line.sort_index() for where, line in lines.items()}
+    if group.is_average:
+        lines = dict.fromkeys(lines, sum(lines.values()) / len(lines))
+    sign = -1 if group.shape in ("falls", "dips") else 1
+    signed = [sign * line.to_numpy() for line in lines.values()]
+    if group.shape in ("rises", "falls"):
+        yield (
+            "direction",
+            all(_rises(line, OVERALL if group.is_overall else SETBACK) for line in signed),
+        )
+    elif group.shape in ("peaks", "dips"):
+        yield "turn", all(line.max() > max(line[0], line[-1]) for line in signed)
+        for quote in group.quotes:
+            yield "turn", _is_near_top(sign * lines[quote.where], quote.means[1].level)
+    elif group.shape == "none":
+        yield "level", all(map(_is_level, signed))
+    elif group.shape == "differs":
+        yield "difference", any(np.ptp(line) > 1e-9 for line in signed)
+    table = next((each for each in tables if each.to_frame().columns[0] == factor.name), None)
+    for quote in group.quotes:
+        line = lines[quote.where]
+        if quote.level_from is not None:
+            plateau = line.loc[quote.level_from :].to_numpy()
+            yield "level", _is_level(plateau) and np.ptp(plateau) <= SLACK * np.ptp(line)
+        levels = [mean.level for mean in quote.means]
+        if group.shape in ("rises", "falls") and table is not None:
+            for around in zip(levels, levels[1:], levels[2:], strict=False):
+                yield "bend", _is_bent(line, around, table)
 
 
-def _at(surface, claim, factor, level):
-    levels = [level]
-    if isinstance(level, Range):
-        levels = [each for each in surface.levels[factor] if level.low <= each <= level.high]
-    return _whole_lines(surface, claim.factor, (dict(claim.where) | {factor: levels}).items())
+def _rises(line, largest_setback):
+    setback = (np.maximum.accumulate(line) - line).max()
+    return line[-1] > line[0] + 1e-9 and setback <= largest_setback * np.ptp(line)
 
 
-def _whole_lines(surface, factor, where):
-    """Return the lines that were run at all values. Without any, a claim must hold where nothing was run."""
-    lines = surface.lines(factor, where)
-    is_whole = surface.lines(factor, where, of=surface.is_run).all(axis=1)
-    return lines[is_whole] if is_whole.any() else lines
+def _is_near_top(line, level):
+    is_beside = abs(line.index.get_loc(level) - line.argmax()) <= 1
+    return is_beside or line.max() - line.loc[level] <= SLACK * np.ptp(line)
 
 
-def _as_run(surface, factor, where):
-    """Return the lines with NaN at the points that were not run."""
-    is_run = surface.lines(factor, where, of=surface.is_run)
-    return np.where(is_run, surface.judged(surface.lines(factor, where)), np.nan)
+def _is_level(means):
+    return np.abs(means - means[-1]).max() <= LEVEL * abs(means[-1]) + 1e-9
 
 
-def _changes(surface, factor, where):
-    lines = _as_run(surface, factor, where)
-    return np.nanmax(lines, axis=1) - np.nanmin(lines, axis=1)
+def _is_bent(line, around, table):
+    """Return whether the middle of three values lies off the others' line, on the figure's scales."""
+    heights = np.log(line) if table.y_axis.scale == "log" else line
+    places = [line.index.get_loc(level) for level in around]
+    if table.x_axis is not None:
+        places = np.log(around) if table.x_axis.scale == "log" else around
+    before, middle, after = (heights.loc[level] for level in around)
+    straight = np.interp(places[1], [places[0], places[2]], [before, after])
+    return abs(middle - straight) > STRAIGHT * np.ptp(heights)
 
 
-def _is_contradicted(surface, claim, levels):
-    """Return whether a line with only some of the values goes the other way, or is best elsewhere."""
-    lines = _as_run(surface, claim.factor, claim.where)
-    lines = lines[np.isnan(lines).any(axis=1)] * (-1 if claim.shape in ("falls", "dips") else 1)
-    change = _changes(surface, claim.factor, claim.where).max()
-    if claim.shape in ("rises", "falls"):
-        setbacks = np.fmax.accumulate(lines, axis=1) - lines
-        return bool((setbacks > (OVERALL if claim.is_overall else SLACK) * change).any())
-    if claim.turn is None:
-        return False
-    return bool((lines - lines[:, [levels.index(claim.turn)]] > SLACK * change).any())
-
-
-def _is_best(line, place):
-    return line.max() - line[place] <= SLACK * np.ptp(line)
-
-
-def _has_shape(line, claim, levels):
-    if np.ptp(line) < 1e-9:
-        return False
-    line = -line if claim.shape in ("falls", "dips") else line
-    if claim.shape in ("rises", "falls"):
-        setback = (np.maximum.accumulate(line) - line).max() / np.ptp(line)
-        return line[-1] > line[0] and setback <= (OVERALL if claim.is_overall else SLACK)
-    if claim.shape in ("peaks", "dips") and line.max() <= max(line[0], line[-1]):
-        return False
-    return claim.turn is None or _is_best(line, levels.index(claim.turn))
-
-
-def rates(n_surfaces, first_seed=0, *, show=False, has_parts=False, is_fine=False):
+def rates(n_surfaces, first_seed=0, *, show=False, **kind):
     """Return how many answers have a false claim, and counts of what was claimed."""
     counts = Counter()
     for seed in range(first_seed, first_seed + n_surfaces):
-        surface = draw(seed, has_parts=has_parts, is_fine=is_fine)
+        surface = draw(seed, **kind)
         false, claims, text = faults(surface)
         counts["false answers"] += bool(set(false) - {"missed"})
-        counts.update(f"false: {kind}" for kind in set(false))
+        counts.update(f"false: {claim}" for claim in set(false))
         counts["with an effect"] += bool(np.ptp(surface.truth))
-        counts["with a claim"] += bool(claims) or "together" in text
-        for claim in claims:
-            fields = "where", "is_only_there", "is_average", "is_overall", "strongest"
-            counts.update(
-                ["claims", *(f"claims: {name}" for name in fields if getattr(claim, name))]
-            )
+        counts["with a claim"] += bool(claims)
+        counts.update(f"claims: {claim}" for claim in claims)
         if false and show:
             print(seed, surface.family, surface.truth.shape, set(false), text)
     return counts
@@ -354,7 +330,12 @@ def rates(n_surfaces, first_seed=0, *, show=False, has_parts=False, is_fine=Fals
 
 if __name__ == "__main__":
     n, *first = (int(word) for word in sys.argv[1:] if word.isdigit())
-    kind = {"has_parts": "--parts" in sys.argv, "is_fine": "--fine" in sys.argv}
-    found = rates(n, *first, show="--show" in sys.argv, **kind)
+    options = {
+        "has_parts": "--parts",
+        "is_fine": "--fine",
+        "is_skewed": "--skewed",
+        "show": "--show",
+    }
+    found = rates(n, *first, **{name: option in sys.argv for name, option in options.items()})
     print(*(f"{name}: {count}" for name, count in sorted(found.items())), sep="\n")
     print(f"{found['false answers'] / n:.1%} of {n} answers have a false claim")

@@ -9,10 +9,12 @@ from itertools import product
 
 import numpy as np
 
+from quorumlab.sim_core.answers.sweeps.as_drawn import with_views
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.courses import course_of
 from quorumlab.sim_core.results.outcomes.choice import with_outcomes
+from quorumlab.sim_core.settings.figures import drawings_in
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from tests.support.statistics.run_records import as_runs, record
@@ -79,6 +81,13 @@ def report_of(runs, **question):
     if asked.leaves_outcomes_open and not runs.meanings.outcomes:
         runs = chosen(runs)
     return compare(runs, labels_of(runs), asked)
+
+
+def report_with_figure(runs, figure, **question):
+    """Return the report of a study that has one figure of `y`."""
+    drawings = drawings_in({"f": {"y": "y", **figure}})
+    runs = runs.with_meanings(Meanings(figures=drawings, drawn=drawings))
+    return with_views(report_of(runs, **question), labels_of(runs), runs)
 
 
 def rates(shape, n_grids, seed=1):

@@ -112,7 +112,10 @@ def try_study(seed, folder):
     rows = rows_of(surface, GAPS[seed % len(GAPS)], rng)
     with chdir(folder):
         results = run_study(surface, rows, within, folder)
-        false, _, text = faults_of_report(surface, results._conclude().comparison, OUTCOME)
+        points = results.means[factors].iterrows()
+        truths = {label: surface.true_mean(settings) for label, settings in points}
+        report = results._conclude().comparison
+        false, _, text = faults_of_report(surface, report, truths, OUTCOME)
         return list(wrong_numbers(results, rows, factors)), false, text
 
 

@@ -87,7 +87,7 @@ def test_methods_give_the_parts_of_a_study(tmp_path, monkeypatch):
 
 def test_every_way_of_asking_gets_the_same_answer(swept):
     answer, results = (
-        "cases rises with script.x (2 to 102)",
+        "cases rises with script.x (from 2 at script.x 0 through 2 at 0.5 and 102 at 0.75 to 102 at 1)",
         quorumlab.load("e"),
     )
     results.runs[["script.x", "replicate", "cases"]].to_csv("runs.csv", index=False)
@@ -96,7 +96,7 @@ def test_every_way_of_asking_gets_the_same_answer(swept):
         call(*words).out for words in (("compare", "e"), ("compare", "runs.csv"), ("status", "e"))
     ]
     for output in (swept, results.answer, results._repr_html_(), *asked, *files):
-        assert answer in output.replace("\\", "")
+        assert answer in " ".join(output.replace("\\", "").split())
     stored = json.loads((results.folder / "comparison.json").read_text())
     assert stored["effects"] == results.effects.to_dict("records")
     assert stored["comparisons"] == []
@@ -178,7 +178,10 @@ def test_one_large_mean_does_not_round_the_others_to_whole_numbers():
 def test_five_factors_with_texts():
     points = grid(a=[1, 2, 3], b=[0, 1], c=[0, 1], d=[True, False], rule=["[red]x", "$y"])
     found = findings_of(lambda k, a, b, c, d, rule: a + 10 * (rule == "$y") + k, points, 3)
-    expected = "rises with a (7 to 9); differs with rule (from 3 at [red]x to 13 at $y); no effect of b, c and d"
+    expected = (
+        "y differs with rule, for example where a is 1 (2 for [red]x and 12 for $y); it rises with "
+        "a, for example where rule is [red]x (from 2 at a 1 to 4 at 3); no effect of b, c and d"
+    )
     assert expected in " ".join(screen(found).split())
     assert {"[red]x", "$y", "b 0", "c 1"} <= {*texts_in(first_chart(found))}
 

@@ -1,13 +1,12 @@
-"""The last screen of a sweep has few sentences, one claim on a line, and a table for the rest."""
+"""The last screen of a sweep has one claim on a line."""
 
 import io
-import re
 from dataclasses import replace
 
 import numpy as np
 from rich.console import Console
 
-from quorumlab.flows.terminal.findings import in_short, show_findings
+from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.text.doubts import Doubt
@@ -31,21 +30,16 @@ def findings_of(model):
 
 def lines_of(found):
     console = Console(file=io.StringIO(), width=100)
-    show_findings(in_short(found), console)
+    show_findings(found, console)
     return [line.rstrip() for line in console.file.getvalue().splitlines()]
 
 
-def test_table_has_the_shape_and_the_ends_of_each_outcome():
-    lines = lines_of(findings_of(shop))
-    rows = {name: cells for name, *cells in (re.split(r" {2,}", line) for line in lines)}
-    assert rows["outcome"] == ["tills: 1 to 3", "speed: 1 to 3"]
-    assert rows["wait"] == ["falls, 22 to 7.33"] * 2  # 36 * (1 + 1/2 + 1/3) / 3 = 22
-    assert rows["cost"] == ["rises, 8 to 24", "no effect"]
-    assert rows["mood"] == ["peaks near 2, 8 to 12 to 8", "rises, 8.33 to 10.3"]
-    assert sorted(re.findall("rises|falls|speed", rows["tips"][0])) == ["falls", "rises", "speed"]
-    answer = lines[1 : lines.index("")]
-    assert [line[:6] for line in answer if line.startswith("•")] == ["• wait"]
-    assert max(len(re.findall(r"\d[\d.]*", line)) for line in answer) <= 4
+def test_each_claim_has_a_line_of_its_own():
+    assert lines_of(findings_of(shop))[1:4] == [
+        "• wait falls with tills,",
+        "  most where speed is 1 (from 36 at tills 1 through 18 at 2 to 12 at 3)",
+        "  and least where speed is 3 (from 12 to 4);",
+    ]
 
 
 def test_sentence_with_a_caution_stays():

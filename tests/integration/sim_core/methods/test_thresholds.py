@@ -118,6 +118,13 @@ def test_stored_runs_give_the_gap_around_each_crossing(searched):
     ]
 
 
+def test_curves_without_a_crossing_are_said_once(searched):
+    ran(*WINDS, "thresholds.never={x: density, y: burnt, level: 5}", name="below")
+    winds = sorted(set(quorumlab.load("below").means["wind"]))
+    sentence = f"burnt stays below 5 where wind is {winds[0]} or {winds[1]}"
+    assert sentence in quorumlab.load("below").answer.splitlines()
+
+
 def test_many_falling_curves_get_a_summary():
     grid = "parameters.wind=0,20,40", "parameters.place=0.5,0.7", "experiment.replicates=6"
     ran(*FIRE, *grid, STORED.replace("burnt", "0 - burnt"), name="many")

@@ -92,7 +92,10 @@ def test_categories_are_columns_and_their_shares_are_outcomes():
     sweep = ("parameters.tolerance=0.1,0.3,0.5", "parameters.rule=mean,median")
     done = ran("-m", "--model", "m.py:debate", *sweep, "experiment.replicates=3", name="debate")
     assert done.warnings == []
-    assert "that end with state=consensus rises with tolerance (0 to 1)" in answer_of("debate")
+    assert (
+        "that end with state=consensus rises with tolerance (from 0 at tolerance 0.1 "
+        in answer_of("debate")
+    )
     shares = {"state=fragments", "state==two camps", "state=consensus", "end=LOST"}
     assert set(outcomes_of("debate")) == {"rounds", *shares}
     runs = quorumlab.load("debate").runs

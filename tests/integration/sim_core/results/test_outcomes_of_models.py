@@ -84,18 +84,23 @@ def test_steps_that_no_window_can_name_are_averaged_whole(first, width):
     table.to_csv("odd.csv", index=False)
     said, means = call("compare", "odd.csv", columns=200).out, table.groupby("x").y.mean()
     assert (
-        f"y, averaged over the whole run, rises with x ({means[1]:.3g} to {means[3]:.3g})" in said
+        f"y, averaged over the whole run, rises with x (from {means[1]:.3g} at x 1 to {means[3]:.3g} at 3)"
+        in said
     )
 
 
 def test_fluctuating_series_is_judged_by_its_second_half(plant):
     results = quorumlab.load("plant")
     late = results.steps.query("step > 50").groupby("label").stock.mean()
-    assert f"• {ANSWER} ({late.iloc[0]:.3g} to {late.iloc[-1]:.3g})" in plant.said
+    assert (
+        f"• {ANSWER} (from {late.iloc[0]:.3g} at gain 1 to {late.iloc[-1]:.3g} at 4)" in plant.said
+    )
     assert "• gain used only repeats a setting" in plant.said
     assert not plant.warnings
     pasted = call("compare", "plant", "--metric", "mean(stock[51:])", columns=200).out
-    assert f"rises with gain ({late.iloc[0]:.3g} to {late.iloc[-1]:.3g})" in pasted
+    assert (
+        f"rises with gain (from {late.iloc[0]:.3g} at gain 1 to {late.iloc[-1]:.3g} at 4)" in pasted
+    )
 
 
 def test_runs_have_metrics_and_outcomes_and_comparisons_have_the_outcomes(plant):
@@ -144,7 +149,7 @@ def test_edit_is_judged_by_the_outcomes():
 def test_list_of_waits_stands_for_its_mean():
     done = ran("-m", "--model", "plain.py:queue", "parameters.load=0.2,0.3,0.5", "experiment.replicates=5", "output.tables=true")  # fmt: skip
     (means,) = re.findall(
-        r"averaged over all its values, rises with load \((.*?) to (.*?)\)", done.said
+        r"averaged over all its values, rises with load \(from (\S+) at .* to (\S+) at ", done.said
     )
     assert list(map(float, means)) == pytest.approx([x**2 / (1 - x) for x in (0.2, 0.5)], rel=0.15)
     assert not done.warnings
@@ -174,7 +179,10 @@ def test_attributes_get_no_note_if_nothing_is_left_out():
 def test_spread_among_agents_replaces_their_extremes():
     command = "-m", "--model", "street.py:Street", "parameters.gap=1,2,4", "simulation.steps=3"
     said = ran(*command, "output.tables=true", name="gaps").said.partition("How do")[2]
-    assert "the standard deviation of sales among agents rises with gap (1 to 4)" in said
+    assert (
+        "the standard deviation of sales among agents rises with gap (from 1 at gap 1 to 4 at 4)"
+        in said
+    )
     assert "sales.max" not in said.partition("note:")[0]
     for file in Path("workspace/run_files").rglob("*"):
         if file.is_file():

@@ -73,7 +73,7 @@ def test_mistyped_declaration_gets_a_warning_and_verdicts_say_what_they_cover():
     )
     assert "metrics: no metric 'cots': did you mean cost" in shown
     assert "no metric 'wait'" not in shown
-    assert "cost rises with speed (0.5 to 5.92)" in shown
+    assert "cost rises with speed (from 0.5 at speed 1 " in shown
 
 
 def test_compare_names_the_edit_between_two_versions_of_a_program():

@@ -124,7 +124,7 @@ def test_identical_replicates_are_exact_only_if_declared():
     assert (found.warnings, "comparison.deterministic=true" in note) == ([], True)
     assert found.said.count("no randomness") == 1
     assert "(13.0), followed by firms 3 and firms 2" in found.said
-    assert "price falls with firms (16 to 13)" in found.said
+    assert "price falls with firms (from 16 at firms 2 " in found.said
     assert "uses no random" not in methods("price")
 
     with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:

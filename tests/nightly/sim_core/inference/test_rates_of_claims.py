@@ -1,14 +1,21 @@
 """Claims and chosen outcomes are as rarely false as the manual says."""
 
 import numpy as np
+import pytest
 
 from tests.support.statistics.claims import rates
 from tests.support.statistics.courses import SERIES, rate
 
 
-def test_few_of_2000_answers_have_a_false_claim():
-    found = rates(2_000)
-    assert found["false answers"] <= 100, found
+@pytest.mark.parametrize(
+    ("kind", "n"),
+    [({}, 600), ({"is_skewed": True}, 200), ({"is_fine": True}, 100), ({"has_parts": True}, 200)],
+    ids=["grids", "skewed", "fine", "parts"],
+)
+def test_few_answers_have_a_false_claim(kind, n):
+    found = rates(n, 20_000, **kind)
+    assert found["false answers"] < 0.07 * n, found
+    assert not found["false: number"], found
     assert found["with a claim"] >= 0.95 * found["with an effect"], found
 
 

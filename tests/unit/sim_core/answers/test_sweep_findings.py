@@ -5,34 +5,21 @@ import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.sweeps.tables import glance_at
-from quorumlab.sim_core.settings.figures import drawings_in
-from quorumlab.sim_core.settings.metrics.meanings import Meanings
-from tests.support.statistics.sweeps import grid, report_of, runs_of
+from tests.support.statistics.sweeps import grid, report_of, report_with_figure, runs_of
 
 
-def test_curves_are_ranked_where_they_differ():
+def test_curves_are_compared_where_they_differ():
     rng = np.random.default_rng(1)
     slopes = {"fixed": 10, "jitter": 12, "slow": 15}
 
     def cost(k, clients, rule):
         return 13 + k + slopes[rule] * (clients - 1) * rng.normal(1, 0.001)
 
-    meanings = Meanings(figures=drawings_in({"f": {"x": "clients", "y": "y", "color": "rule"}}))
     runs = runs_of(cost, grid(clients=[1, 5, 10], rule=list(slopes)))
-    report = report_of(runs.with_meanings(meanings), metrics=("y:lower",))
-    overall, at_end = [text for text in answer_of(report).texts if "lowest" in text]
-    assert overall.startswith("clients-1_rule-fixed shares the lowest mean y (15")
-    assert at_end.startswith(
-        "among the points where clients is 10, clients-10_rule-fixed has the lowest mean y (105)"
-    )
-
-
-def test_peak_of_the_mean_curve_is_not_quoted_as_a_rise():
-    def height(k, a, b):  # the second curve may peak earlier
-        return [0, 6, 9, 4, 1][a] + (b == 2 and a == 1) * (4 + 2.7 * (k - 2))
-
-    first, *_ = answer_of(report_of(runs_of(height, grid(a=range(5), b=[1, 2])))).texts
-    assert first.startswith("y rises and then falls with a on average (0 at 0, 9 at 2, 1 at 4)")
+    report = report_with_figure(runs, {"x": "clients", "color": "rule"}, metrics=("y:lower",))
+    curves, best = answer_of(report).texts
+    assert "most where clients is 10 (105 for fixed, 123 for jitter and 150 for slow)" in curves
+    assert best.startswith("clients-1_rule-fixed shares the lowest mean y (15")
 
 
 def test_table_averages_only_over_values_that_all_its_cells_have():
@@ -72,4 +59,4 @@ def test_interaction_without_a_shape_quotes_the_curve_that_changes_most():
 
     runs = runs_of(share, grid(beta=[0, 1, 2], rule=["new", "old"]))
     (text, *_) = answer_of(report_of(runs)).texts
-    assert "(where rule is old, 30 at beta 0 and 25.8 at 2)" in text
+    assert "most where rule is old (from 30 at beta 0 to 25.8 at 2)" in text

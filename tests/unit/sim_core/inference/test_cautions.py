@@ -106,4 +106,4 @@ def test_sweep_claims_nothing_about_a_point_that_has_lost_a_run():
     runs = sweeps.runs_of(lambda k, a: None if (k, a) == (0, 3) else a * k, points, 10)
     failed, claim = answer_of(sweeps.report_of(runs)).texts
     assert failed.startswith("1 of 30 runs failed, at a 3")
-    assert claim.startswith("y rises with a (4.5 at 1 to 9 at 2)")
+    assert claim.startswith("y rises with a (from 4.5 at a 1 to 9 at 2)")

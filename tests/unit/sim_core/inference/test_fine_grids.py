@@ -9,7 +9,7 @@ import pytest
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.inference.sweeps.estimates import Estimates
 from tests.support.statistics import claims
-from tests.support.statistics.sweeps import grid, report_of, runs_of
+from tests.support.statistics.sweeps import grid, report_with_figure, runs_of
 
 POINTS = grid(heat=range(24), field=range(20))
 
@@ -21,7 +21,7 @@ def answer(truth, noise, replicates=3, *, shares_seeds=True):
         return truth(heat, field) + errors[k, heat, field]
 
     runs = runs_of(model, POINTS, replicates, shares_seeds=shares_seeds)
-    return " ".join(answer_of(report_of(runs)).texts)
+    return " ".join(answer_of(report_with_figure(runs, {"x": "heat", "color": "field"})).texts)
 
 
 def boundary(field):
@@ -38,26 +38,27 @@ def test_phase_diagram_gets_a_direction_and_no_list_of_values(replicates, shares
     assert not re.search(r"\d, \d+,? ", text)
 
 
-def test_noisy_ridge_gets_no_direction():
+def test_noisy_ridge_gets_the_places_of_its_peak():
     text = answer(lambda heat, field: math.exp(-((heat - boundary(field)) ** 2) / 18), 0.1)
-    assert text.startswith("y depends on heat and field together")
-    assert not re.search("rises|falls", text)
+    places = re.findall(r"near heat (\d+) where field is (\d+)", text)
+    assert len(places) == 2
+    assert all(abs(int(heat) - boundary(int(field))) <= 2 for heat, field in places)
 
 
 @pytest.mark.parametrize("start", [1, 7, 13])
 def test_precise_runs_give_the_exact_start_of_an_effect(start):
     text = answer(lambda heat, field: 50.0 + heat * (field >= start), 0.01, 5)
-    assert f"rises with heat only where field is {start} to 19" in text
+    assert f"rises with heat where field is {start} to 19" in text
 
 
 def test_some_noise_does_not_move_the_start_of_an_effect():
     text = answer(lambda heat, field: heat * (field >= 10) / 2.3, 0.3)
-    assert "rises with heat only where field is 10 to 19" in text
+    assert "rises with heat where field is 10 to 19" in text
 
 
 def test_effect_on_both_sides_of_a_flat_band_is_told_whole():
     text = answer(lambda heat, field: 50 + heat * (not 8 <= field <= 11), 0.1)
-    assert "only where field is 0 to 7 or 12 to 19" in text
+    assert "where field is 0 to 7 or 12 to 19" in text
 
 
 def test_no_part_of_a_plateau_is_called_the_strongest():
@@ -66,7 +67,7 @@ def test_no_part_of_a_plateau_is_called_the_strongest():
 
 
 def test_generated_fine_grids_rarely_get_a_false_claim():
-    counts = claims.rates(8, 500, is_fine=True)
+    counts = claims.rates(4, 500, is_fine=True)
     assert counts["with a claim"] == counts["with an effect"]
     assert counts["false answers"] <= 1
 

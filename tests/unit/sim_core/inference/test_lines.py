@@ -27,14 +27,15 @@ def test_option_of_some_choices_keeps_no_choice_from_being_compared():
     points = [*grid(rule=["constant"], clients=[1, 2]), *capped]
     levels = {"constant": 5, "full": 8, "equal": 9}
     text = said(lambda rule, **_: levels[rule], points)
-    assert "at constant to 9" in text
+    assert "5 for constant" in text
     assert "cap" not in text
 
 
 def test_control_bends_no_curve_and_nothing_is_missing():
     points = [*grid(size=[1, 2, 3, 4], tries=[1, 2, 3]), {"size": 60, "tries": 0}]
     text = said(lambda size, tries: 10 * size + 0 * tries, points)
-    assert text.startswith("y rises with size (10 at 1 to 40 at 4)")
+    assert text.startswith("y rises with size")
+    assert " to 40 at 4)" in text
     assert "y is 600 at size-60_tries-0. The claims about factors leave out that point" in text
     assert "not run" not in text
 

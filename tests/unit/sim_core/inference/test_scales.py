@@ -5,16 +5,13 @@ import random
 import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.settings.figures import drawings_in
-from quorumlab.sim_core.settings.metrics.meanings import Meanings
-from tests.support.statistics.sweeps import grid, report_of, runs_of
+from tests.support.statistics.sweeps import grid, report_with_figure, runs_of
 
 POINTS = grid(rate=[0.02, 0.05, 0.1, 0.2, 0.4, 0.6, 1], layout="abc")
 
 
 def sentence(runs, **figure):
-    meanings = Meanings(figures=drawings_in({"f": {"y": "y", **figure}} if figure else {}))
-    return answer_of(report_of(runs.with_meanings(meanings))).texts[0]
+    return answer_of(report_with_figure(runs, figure)).texts[0]
 
 
 def slower_layout(sd, replicates, first_seed=0):
@@ -25,34 +22,31 @@ def slower_layout(sd, replicates, first_seed=0):
     return runs_of(wait, POINTS, replicates)
 
 
-@pytest.mark.parametrize("figure", [{}, {"x": "rate", "log": "y"}])
+@pytest.mark.parametrize("figure", [{}, {"log": "y"}])
 def test_same_ratio_at_every_point_is_certain_beside_much_larger_means(figure):
-    found = [sentence(slower_layout(0.08, 4, first), **figure) for first in range(0, 40, 4)]
-    assert all(text.startswith("y falls with rate (") for text in found)
+    found = [
+        sentence(slower_layout(0.08, 4, first), x="rate", color="layout", **figure)
+        for first in range(0, 40, 4)
+    ]
+    assert all(text.startswith("y falls with rate, ") for text in found)
     assert sum("differs with layout" in text and "unconfirmed" not in text for text in found) >= 9
 
 
 @pytest.mark.parametrize("sd", [0, 0.01])
 def test_curves_that_are_parallel_on_a_logarithmic_axis_do_not_interact(sd):
     runs = slower_layout(sd, 10)
-    assert "and most where rate is 0.02" in sentence(runs, x="rate", log="x")
-    assert "where" not in sentence(runs, x="rate", log="y")
+    assert "most where rate is 0.02" in sentence(runs, x="rate", color="layout", log="x")
+    assert "most" not in sentence(runs, x="rate", color="layout", log="y")
 
 
 def test_logarithmic_axis_compares_changes_by_their_ratio():
     means = {"small": [1, 2, 10], "large": [50, 70, 100]}
     runs = runs_of(lambda _, a, size: means[size][a], grid(a=range(3), size=means))
-    assert "and most where size is large (50 to 100)" in sentence(runs, x="a", log="x")
-    assert "by the largest ratio where size is small (1 to 10)" in sentence(runs, x="a", log="y")
+    linear, logarithmic = (sentence(runs, x="a", color="size", log=log) for log in "xy")
+    assert "most where size is large (from 50 at a 0 " in linear
+    assert "most where size is small (from 1 at a 0 " in logarithmic
 
 
 def test_mean_of_zero_has_no_ratio():
     runs = runs_of(lambda _, a: 5 * a, grid(a=range(3)))
-    assert sentence(runs, x="a", log="y") == "y rises with a (0 to 10)"
-
-
-def test_factor_on_the_horizontal_axis_comes_first():
-    runs = runs_of(lambda _, a, b: 10 * a + b, grid(a=range(3), b=range(3)))
-    assert sentence(runs, x="parameters.b", color="a") == (
-        "y rises with b (10 to 12); rises with a (1 to 21)"
-    )
+    assert sentence(runs, x="a", log="y") == "y rises with a (from 0 at a 0 to 10 at 2)"

@@ -1,5 +1,7 @@
 """Parts that cover the same grid are a factor, and nested factors have short names."""
 
+import re
+
 import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
@@ -49,7 +51,7 @@ def test_answer_names_each_scenario():
     report = report_of(study(THREATS))
     answer = answer_of(report)
     assert answer.heading == "How do the results depend on part and rain?"
-    assert "differs with part (69 in untouched, 59 in grazed, 42 in burnt)" in answer.texts[0]
+    assert "where rain is 1 (59 in untouched, 49 in grazed and 32 in burnt)" in answer.texts[0]
     assert "also differ" not in answer.texts[0]
 
 
@@ -137,7 +139,9 @@ def test_sentences_have_short_names_that_name_nothing_else(runs, names):
     report = report_of(runs)
     answer = answer_of(report)
     assert answer.heading == f"How do the results depend on {names}?"
-    assert all(f"rises with {name} " in answer.texts[0] for name in names.split(" and "))
+    assert all(
+        re.search(f"rises with {name}[ ,]", answer.texts[0]) for name in names.split(" and ")
+    )
     assert all("." in name for each in document_of(report)["effects"] for name in each["factors"])
 
 

@@ -140,8 +140,8 @@ def test_opposite_effects_are_both_named():
         0,
     )
     assert (
-        "rises with a where kind is up (10 to 13), but falls with a where kind is down (10 to 4)"
-        in said(runs)
+        "falls with a where kind is down (from 10 at a 0 to 4 at 3), "
+        "but rises with a where kind is up (from 10 at a 0 to 13 at 3)" in said(runs)
     )
 
 
@@ -154,11 +154,11 @@ def curve(*means, **options):
     [
         (
             curve(0, 0, 0, 100, 100, 100, sd=0, replicates=1),
-            "rises with a (0 to 100)",
+            "rises with a (from 0 at a 0 through 0 at 2 and 100 at 3 to 100 at 5",
         ),
         (curve(0, 2, 37, 100, 37, 2, 0, sd=0, replicates=1), "peaks near a 3"),
         (curve(10, 3, 1, 4, 30, 1000), "dips near a 2"),
-        (curve(*range(12), sd=1, replicates=2), "rises overall with a"),
+        (curve(0, 3, 6, 4, 9, 12, sd=0, replicates=1), "rises overall with a"),
         (
             curve(math.inf, math.inf, 5, 5, sd=0),
             "10 of 20 runs have no finite value, at 2 points with a 0 to 1",
@@ -180,31 +180,17 @@ def curve(*means, **options):
             noisy(
                 lambda a, b: a * b, [p for p in grid(a=range(5), b=range(5)) if sum(p.values()) < 5]
             ),
-            "rises with a only where b is 1 to 3",
+            "rises with a where b is 1 to 3",
         ),
         (
             noisy(lambda a, b: 10 * (a == b), grid(a="uv", b="uv"), 0),
-            "is highest with a u where b is u (10, against 0 at v), but is highest with a v",
+            "where b is u (10 for u and 0 for v) and where b is v (0 for u and 10 for v)",
         ),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_awkward_sweep_gets_a_true_sentence(runs, words):
     assert words in said(runs)
-
-
-@pytest.mark.parametrize(
-    ("rival", "words"), [(6.6, "is highest with"), (7.02, "is highest or nearly so with")]
-)
-def test_policy_is_called_highest_only_where_no_other_has_a_higher_mean(rival, words):
-    means = {"u": [6.79, 6.79, 6.79, 5], "v": [3, 3, rival, 3], "w": [0, 0, 0, 7], "x": [-5] * 4}
-    rng = np.random.default_rng(1)
-    noise = {(a, b): rng.permutation([-0.5, -0.25, 0, 0.25, 0.5]) for a in means for b in "pqrs"}
-
-    def model(k, a, b):
-        return means[a]["pqrs".index(b)] + noise[a, b][k]
-
-    assert f"{words} a u where b is p, q or r" in said(runs_of(model, grid(a="uvwx", b="pqrs")))
 
 
 def test_setting_that_one_choice_lacks():
@@ -238,8 +224,8 @@ def test_two_outcomes_get_their_shares():
     )
     few = [[1, 2, 1, 4, 9], [1, 2, 1, 292, 271], [1, 2, 1, 383, 332], [1, 2, 1, 405, 358]]
     assert "60 % of runs give about 1" in said(runs_of(lambda k, a: few[a][k], grid(a=range(4))))
-    assert "two outcomes" not in said(runs_of(lambda k, a: 3 + k % 2, LINE, 12))
-    assert "two outcomes" not in said(noisy(lambda a: 100 * (a > 4), LINE))
+    assert "bimodal" not in said(runs_of(lambda k, a: 3 + k % 2, LINE, 12))
+    assert "bimodal" not in said(noisy(lambda a: 100 * (a > 4), LINE))
 
 
 def test_named_metrics_come_in_the_order_of_the_question():
@@ -292,17 +278,10 @@ def test_rates_of_false_and_missed_effects(shape):
     expect_promised_rates(shape, 10, slack=0.15)
 
 
-def test_brackets_are_explained_if_only_a_later_metric_has_them():
-    runs = runs_of(lambda k, a: {"ill": 900 * (k % 2) + k, "ill.max": 9 * a + k}, LINE, 12)
-    first, *_, last = said(runs).splitlines()
-    assert "two outcomes" in first
-    assert last.startswith("Brackets")
-
-
 @pytest.mark.parametrize(("slopes", "level"), [([1, 5, 10], 2), ([1, 10, 5], 1), ([10, 5, 1], 0)])
 def test_steepest_curve_is_named(slopes, level):
     runs = noisy(lambda a, b: a * slopes[b], SQUARE, sd=0)
-    assert f"and most where b is {level} (0 to 30)" in said(runs)
+    assert f"most where b is {level} (from 0 at a 0 to 30 at 3) and least" in said(runs)
 
 
 def test_noise_that_grows_with_the_mean_hides_no_effect_among_many_outcomes():

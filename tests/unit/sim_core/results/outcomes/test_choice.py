@@ -102,7 +102,10 @@ def test_missing_values_get_their_share():
     )
     share = runs.values("missing(time)")
     assert np.reshape(share, (4, 10)).mean(axis=1).tolist() == [0, 0.3, 0.6, 0.9]
-    assert "the share of runs without a value of time rises with x (0 to 0.9)" in said(runs)[2]
+    assert (
+        "the share of runs without a value of time rises with x (from 0 at x 1 to 0.9 at 4)"
+        in said(runs)[2]
+    )
 
 
 @pytest.mark.parametrize("meanings", [Meanings({"y": Metric(unit="t")}), Meanings(named=("y",))])
@@ -197,7 +200,9 @@ def test_dip_that_recovers_is_judged_by_its_depth():
 
     runs = runs_with_series(recession, POINTS)
     assert names(runs) == ["min(output)", "argmin(output)"]
-    assert said(runs)[0].startswith("the lowest value of output falls with x (88 to 58)")
+    assert said(runs)[0].startswith(
+        "the lowest value of output falls with x (from 88 at x 1 to 58 at 4)"
+    )
 
 
 def test_time_of_a_peak_is_not_small_for_being_late():
@@ -205,7 +210,7 @@ def test_time_of_a_peak_is_not_small_for_being_late():
         return {"ill": (100 + k) * np.exp(-(((T - 140 - x - k) / 8) ** 2))}
 
     found = " ".join(said(runs_with_series(outbreak, POINTS)))
-    assert "the time to the peak of ill rises with x (143.0 to 146.0)" in found
+    assert "the time to the peak of ill rises with x (from 143.0 at x 1 to 146.0 at 4)" in found
 
 
 def test_time_of_a_peak_is_left_out_if_some_runs_never_rise():
@@ -243,7 +248,7 @@ def test_series_that_breaks_off_is_told_but_one_with_gaps_is_not(breaks_off):
     runs = runs_with_series(model, POINTS)
     assert ("missing(y)" in names(runs)) == breaks_off
     if breaks_off:
-        assert "without a last value of y rises with x (0 to 1)" in " ".join(said(runs))
+        assert "without a last value of y rises with x (from 0 at x 1 " in " ".join(said(runs))
 
 
 def test_length_is_not_buried_under_many_metrics():
