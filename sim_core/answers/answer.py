@@ -171,7 +171,7 @@ def _mean(metric: str, interval: Interval, unit: str) -> Claim:
     if low is not None and high is not None and low != high:
         mean, ends = mean_and_range(interval.mean, low, high, interval.half_width)
         return Claim(f"{metric} is {mean} on average", aside=f"95 % range {ends or mean}")
-    if interval.ci_low == interval.ci_high:
+    if interval.half_width is None:
         return Claim(f"{metric} is {interval.mean:,.6g} in all {interval.n:,} {unit}s")
     return Claim(f"{metric} is {in_words(interval)} on average, in {interval.n:,} {unit}s")
 

@@ -1,9 +1,9 @@
-"""Exact intervals for metrics that are 0 or 1, and for outcomes that no run has shown."""
+"""Exact intervals for results that count an event, and for outcomes that no run has shown."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,6 +18,40 @@ RARE = 0.05
 def are_events(values: Iterable[float | None]) -> bool:
     """Return whether all finite values are 0 or 1."""
     return all(value in (0, 1) for value in values if value is not None and math.isfinite(value))
+
+
+def nonzero_ends(values: Values) -> frozenset[float]:
+    """Return the lowest and the highest of the finite values other than 0.
+
+    >>> sorted(nonzero_ends(np.array([0, 0.02, 0.02, np.nan])))
+    [0.02]
+    """
+    others = values[np.isfinite(values) & (values != 0)]
+    return frozenset([float(others.min()), float(others.max())] if others.size else [])
+
+
+def event_sizes[Point](
+    ends: Mapping[Point, frozenset[float]], *, do_runs_differ: bool
+) -> dict[Point, float]:
+    """Return what an event adds to a result at each point, if the result is 0 without the event.
+
+    The mean of such a result is a share times this size, as for `blown / hours`. If the points have
+    different sizes, that of a point without any event is unknown, and the point is left out.
+
+    Args:
+        ends: The `nonzero_ends` of each point's runs.
+        do_runs_differ: Whether the runs of any point differ in this result. If not, a value other
+            than 1 is more likely a constant of its point.
+
+    >>> event_sizes({"a": frozenset(), "b": frozenset([0.02])}, do_runs_differ=True)
+    {'a': 0.02, 'b': 0.02}
+    """
+    sizes = frozenset[float]().union(*ends.values())
+    if any(len(own) > 1 for own in ends.values()) or not (do_runs_differ or sizes <= {1}):
+        return {}
+    if len(sizes) > 1:
+        return {point: size for point, own in ends.items() for size in own}
+    return dict.fromkeys(ends, next(iter(sizes), 1.0))
 
 
 def is_constant(values: Values) -> bool:

@@ -74,7 +74,7 @@ class Figure(Frozen):
     """What is computed over the runs of a point. The default is the mean."""
     errorbar: Literal["ci", "sd", "range", "none"] | None = Field(None, exclude_if=not_)
     """What bands and error bars show: the estimate's 95 % interval, one standard deviation of the runs to
-    each side, or their range. The default is `ci`, unless the intervals would hide the curves."""
+    each side, or their range. The default is `ci`."""
     titles: Titles = Field({}, exclude_if=not_)
     """Titles for this figure alone. The keys `x`, `y` and `color` name its axes and its legend."""
 

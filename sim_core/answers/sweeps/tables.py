@@ -192,7 +192,8 @@ def _margins(
     """Return the margins of error in the format `form` of their means, if the runs vary."""
     margins = [intervals[label][response.metric].half_width for label in labels]
     largest = max(filter(None, margins), default=0)
-    if largest <= 1e-9 * response.size or response.column.is_binary or response.column.are_copies:
+    is_lopsided = any(intervals[label][response.metric].is_lopsided for label in labels)
+    if largest <= 1e-9 * response.size or is_lopsided or response.column.are_copies:
         return None
     if format(largest, form) == format(0.0, form):  # the means have too few digits to show it
         form = ".1g"

@@ -80,7 +80,7 @@ class Panel:
         return arrangement.layout.codes[rows["cell"], arrangement.x]
 
     @cached_property
-    def _slots(self) -> dict[tuple[int, int], int]:
+    def slots(self) -> dict[tuple[int, int], int]:
         """The rank of each curve among those side by side. It is the same in all panels."""
         table = self.table
         parts = (
@@ -104,7 +104,7 @@ class Panel:
 
     def width(self, whole: float) -> float:
         """Return the room of one curve at a value of `x`, if all together have the width `whole`."""
-        return whole if self._are_apart else whole / len(self._slots)
+        return whole if self._are_apart else whole / len(self.slots)
 
     def x(self, rows: pd.DataFrame, curve: Curve, whole: float = 0.6) -> Values:
         """Return the horizontal place of some rows of a curve."""
@@ -112,7 +112,7 @@ class Panel:
         is_joined = self.table.kind == "curves" and self.looks.has_lines
         if not self.has_names or is_joined or self._are_apart or self.table.kind == "bars":
             return np.asarray(places)
-        rank = self._slots[curve.colour, curve.entry] - (len(self._slots) - 1) / 2
+        rank = self.slots[curve.colour, curve.entry] - (len(self.slots) - 1) / 2
         return np.asarray(places + rank * self.width(whole))
 
     def ends(self, rows: pd.DataFrame, low: str = "low", high: str = "high") -> Ends:
@@ -200,7 +200,7 @@ def _error_bars(axes: Axes, x: Values, low: Values, high: Values, colour: Any) -
 
 
 def _band(panel: Panel, x: Values, low: Values, high: Values, colour: Any) -> None:
-    opacity = min(0.22, 0.8 / max(1, len(panel.looks.legend[1])))
+    opacity = min(0.22, 0.8 / len(panel.slots))
     if not np.isnan(low).all():
         step = "post" if panel.table.has_stairs else None
         panel.axes.fill_between(x, low, high, step=step, color=colour, alpha=opacity, linewidth=0)

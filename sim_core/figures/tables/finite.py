@@ -15,7 +15,7 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN
-from quorumlab.sim_core.figures.tables.table import FigureTable
+from quorumlab.sim_core.figures.tables.table import CLOSES, FigureTable
 from quorumlab.sim_core.results.series.running_sums import Flags
 
 MARKS = (("value",), ("x",), ("trend",), ("low", "high"), ("q1", "q3"), ("x_low", "x_high"))
@@ -39,17 +39,22 @@ def finite(table: FigureTable) -> FigureTable:
     """Return a table with gaps in place of its infinite marks."""
     runs = table.run_rows
     if runs is not None:
-        runs = _finite_rows(runs)
+        runs = finite_rows(runs)
         if table.kind != "courses":  # only a line has gaps
             runs = runs.dropna(subset=[name for name in ("x", "value") if name in runs])
-    return replace(table, rows=_finite_rows(table.rows), run_rows=runs)
+    return replace(table, rows=finite_rows(table.rows), run_rows=runs)
 
 
 def _has_infinity(rows: pd.DataFrame) -> bool:
     return any(is_infinite(rows[name]).any() for mark in MARKS for name in mark if name in rows)
 
 
-def _finite_rows(rows: pd.DataFrame) -> pd.DataFrame:
+def finite_rows(rows: pd.DataFrame) -> pd.DataFrame:
+    """Return rows as they are drawn: with gaps for infinite marks, and with closed bands."""
+    if CLOSES in rows:
+        closes = rows[CLOSES].eq(True)  # the rows of other entries may lack the flag
+        ends = {end: rows[end].mask(closes, rows["value"]) for end in ("low", "high")}
+        rows = rows.assign(**ends).drop(columns=CLOSES)
     if "outliers" in rows:
         outliers = rows["outliers"].map(lambda runs: [run for run in runs if abs(run) < MAX_DRAWN])
         rows = rows.assign(outliers=outliers)

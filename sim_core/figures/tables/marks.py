@@ -161,14 +161,16 @@ class Subject:
         return words
 
     def on_lacking_ends(self, rows: pd.DataFrame) -> list[str]:
-        """Return a note if the figure has asked for error bars that some of its marks cannot have."""
+        """Return a note if some marks of a figure lack the error bars that the reader expects."""
         estimate = self.estimate
-        if not estimate.is_asked or estimate.errorbar == "none" or self.is_pooled.any():
+        if estimate.errorbar == "none" or self.is_pooled.any():
             return []
         if self.controls is not None and estimate.errorbar in (None, "ci"):
             return [] if estimate.is_mean else ["a ratio has an interval only for means"]
-        is_lacking = rows["value"].notna() & rows["low"].isna() & (rows["runs"] > 0)
-        return ["no error bar where a point has too few runs"] if is_lacking.any() else []
+        is_lacking = np.isfinite(rows["value"]) & rows["low"].isna() & (rows["runs"] > 0)
+        if not is_lacking.any() or (rows["low"].isna().all() and not estimate.is_asked):
+            return []
+        return ["no error bar where the runs of a point all agree, or are too few"]
 
     def rows(self, cells: Codes, entry: int, *, is_neutral: bool | Flags = False) -> pd.DataFrame:
         """Return the first columns of a table's rows, given a cell for each row."""

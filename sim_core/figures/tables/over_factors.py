@@ -40,16 +40,11 @@ from quorumlab.sim_core.inference.sweeps.lines import Codes
 from quorumlab.sim_core.inference.sweeps.scattered import bins_of
 from quorumlab.sim_core.inference.sweeps.surface import spans_powers_of_ten
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.text.formatting import plain
 
 MAX_DOTS = 2_000
 """The maximum number of single runs or points in one chart."""
 CROWDED = 0.02
 """An axis is logarithmic if most means would lie within this share of a linear one."""
-WIDEST = 3.0
-"""Intervals are hidden if one exceeds this multiple of the range of all runs, as with two runs."""
-ALIKE = 1.25
-"""Intervals are alike if the widest is at most this multiple of the narrowest."""
 FEWEST_FOR_A_LINE = 5
 """In a smaller heat map, chance alone often gives one border."""
 MISSING = "×: values are missing"
@@ -63,8 +58,6 @@ class Display(NamedTuple):
     """The `cell_means` of each entry."""
     axis: Axis
     shows_intervals: bool
-    on_intervals: str
-    """Why the intervals are left out, or an empty string."""
     dots: dict[str, list[float]]
     """The single runs to draw, by label."""
     shows_groups: bool
@@ -74,7 +67,6 @@ class Display(NamedTuple):
     def on_curves(self) -> str:
         """The description of the marks in a figure with curves, if no mark is averaged."""
         words = "mean with 95 % interval" if self.shows_intervals else "line: mean"
-        words = self.on_intervals or words
         return f"{words}; small dots: runs" if self.dots else words
 
 
@@ -96,15 +88,6 @@ def display_of(subject: Subject) -> Display:
     has_groups = response is not None and response.groups is not None and not is_own
     runs = subject.single_runs
     runs = runs[~is_infinite(runs["value"])]
-    widths = (high - low)[~np.isnan(high - low)]
-    on_intervals = ""
-    is_asked = subject.estimate.is_asked
-    if len(widths) and not (has_groups or is_asked):
-        # Bands as wide as this would hide the curves.
-        if len(layout.factors) > 1 and np.median(widths) > _span(value) / 2:
-            on_intervals = f"means, whose 95 % intervals {_margins(value - low, high - value)}"
-        elif subject.controls is None and widths.max() > WIDEST * _span(runs["value"].to_numpy()):
-            on_intervals = "means, of too few runs for useful intervals"
     dots = {}
     has_room = (has_groups or len(layout.factors) == 1) and len(subject.labels) <= MAX_DOTS
     if is_plain and has_room and sizes.max() > 1:
@@ -115,36 +98,13 @@ def display_of(subject: Subject) -> Display:
     drawn = np.concatenate([*(frame["value"] for frame in means), *dots.values()])
     drawn = with_asked_ends(subject, drawn, np.concatenate([low, high]))
     axis = axis_of(subject, drawable(drawn), runs, is_log=is_log)
-    shows_intervals = bool(len(widths)) and not (has_groups or on_intervals)
+    shows_intervals = not np.isnan(high - low).all()
     on_runs = runs_per_point(sizes)
     if has_infinity:
         on_runs += f"; {MISSING_OR_INFINITE}"
     elif of_runs["missing"].any() or np.isnan(value).any():
         on_runs += f"; {MISSING}"
-    return Display(means, axis, shows_intervals, on_intervals, dots, has_groups, on_runs)
-
-
-def _margins(below: Values, above: Values) -> str:
-    """Return how far intervals reach, in words. One number stands for all only if they are alike.
-
-    >>> alike, unlike = np.array([9.5, 10, 11]), np.array([0.3, 19, 24])
-    >>> _margins(alike, alike), _margins(unlike, unlike)
-    ('are about ± 10', 'are about ± 0.3 to ± 24')
-    >>> _margins(np.array([0, 0.097]), np.array([0.308, 0.345]))
-    'reach up to 0.097 below and 0.345 above them'
-    """
-    has_interval = ~np.isnan(below + above)
-    below = below[has_interval]
-    above = above[has_interval]
-    if not np.allclose(below, above, rtol=0.05, atol=0):  # such as those of shares and of ratios
-        return f"reach up to {plain(below.max())} below and {plain(above.max())} above them"
-    if above.max() <= ALIKE * above.min():
-        return f"are about ± {plain(np.median(above))}"
-    return f"are about ± {plain(above.min())} to ± {plain(above.max())}"
-
-
-def _span(values: Values) -> float:
-    return float(np.nanmax(values) - np.nanmin(values))
+    return Display(means, axis, shows_intervals, dots, has_groups, on_runs)
 
 
 def _is_crowded(means: Values, runs: pd.DataFrame) -> bool:
@@ -206,7 +166,6 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
         subject.all_notes([on_marks, on_apart, display.on_runs], *remarks),
         factor_axis(factor, is_log=is_log_x) if has_axis(factor) else None,
         shows_intervals=has_ends and display.shows_intervals and not is_pooled,
-        on_intervals=display.on_intervals if kind == "curves" and not is_pooled else "",
         on_runs=display.on_runs,
         shows_groups=display.shows_groups and not is_pooled,
         threshold=_threshold(subject, rows) if kind == "map" else None,

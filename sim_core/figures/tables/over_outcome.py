@@ -20,8 +20,6 @@ from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
 from quorumlab.sim_core.figures.tables.wording import axis_of, on_ratios, with_asked_ends
 from quorumlab.sim_core.inference.sweeps.lines import group_codes
 
-MAX_WITH_INTERVALS = 100
-
 
 def with_lines(found: Arrangement) -> Arrangement:
     """Remove an unbalanced numeric factor from the colours, so that a line can join its points.
@@ -60,8 +58,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     rows = pd.concat(parts, ignore_index=True).astype({"runs": int, "missing": int})
     is_drawn = rows["x"].notna() & rows["value"].notna()
     estimate = subject.estimate
-    has_room = is_drawn.sum() <= MAX_WITH_INTERVALS or estimate.errorbar is not None
-    shows_intervals = has_room and bool(rows[["low", "x_low"]].notna().to_numpy().any())
+    shows_intervals = bool(rows[["low", "x_low"]].notna().to_numpy().any())
     words = [f"a dot for each {arrangement.names(hidden)}" if hidden else "means"]
     if estimate.is_asked:
         words = [*words[: len(hidden)], estimate_in_words(estimate, has_ends=shows_intervals)]

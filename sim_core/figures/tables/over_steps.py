@@ -22,7 +22,7 @@ import pandas as pd
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.axes import Axis, number_axis
 from quorumlab.sim_core.figures.tables.each_run import with_lines
-from quorumlab.sim_core.figures.tables.finite import on_infinity
+from quorumlab.sim_core.figures.tables.finite import finite_rows, on_infinity
 from quorumlab.sim_core.figures.tables.marks import (
     MarkSums,
     Numbers,
@@ -34,6 +34,7 @@ from quorumlab.sim_core.figures.tables.marks import (
 from quorumlab.sim_core.figures.tables.point_courses import Course, add_runs, add_theory
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import (
+    CLOSES,
     THINNED,
     Entry,
     FigureTable,
@@ -50,7 +51,6 @@ from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, with_values
 from quorumlab.sim_core.results.series.clock_times import ClockTimes
-from quorumlab.sim_core.results.series.curves import is_share_of_runs
 from quorumlab.sim_core.results.series.spans import extreme_steps
 from quorumlab.sim_core.results.series.steps import without_settings
 from quorumlab.sim_core.settings.figures import STEP
@@ -60,8 +60,6 @@ from quorumlab.sim_core.text.messages import expect_known
 
 MAX_STEPS = 5_000
 MAX_ROWS = 100_000
-MAX_BANDS = 12
-"""More curves get no bands, which would hide each other."""
 EXTENDED = {
     "last": "runs that stopped early keep their final value",
     "zero": "runs that stopped early count as 0",
@@ -276,11 +274,9 @@ class TimeCourses:
         rows["place"] = rows[STEP] if self._clock else time_at(rows[STEP])
         if self._clock is None:
             rows[STEP] = rows[STEP].astype(int)
-        n_curves = len(subject.arrangement.first_cells) * len(subject.measured)
         if subject.estimate.errorbar == "none":
             rows[["low", "high"]] = np.nan
-        has_room = n_curves <= MAX_BANDS or subject.estimate.errorbar is not None
-        has_room = has_room and not (is_stacked or subject.is_pooled.any())
+        has_room = not (is_stacked or subject.is_pooled.any())
         has_intervals = has_room and bool(rows["low"].notna().any())
         used = [name for course in courses for name in course.series]
         is_total = any(source.meanings.of(name).is_count for name in used)
@@ -317,7 +313,7 @@ class TimeCourses:
         conditions |= {CUT: is_cut, THINNED: is_thinned}
         extra_notes |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
         extra_notes |= dict.fromkeys(note for note, holds in conditions.items() if holds)
-        extra_notes |= dict.fromkeys(subject.on_lacking_ends(rows) if has_room else ())
+        extra_notes |= dict.fromkeys(subject.on_lacking_ends(finite_rows(rows)) if has_room else ())
         extra_notes |= dict.fromkeys(on_infinity(rows))
         if is_total and y_axis.is_titled:
             extra_notes["the values are totals up to each step"] = None
@@ -372,17 +368,17 @@ class TimeCourses:
         numbers = course.sums.numbers()
         if "sd" not in numbers:
             return numbers
-        source = self._subject.source
-        is_binary = course.are_events and is_share_of_runs(
-            course.series, source.meanings, source.runs
-        )
+        subject = self._subject
+        sizes = course.seen.event_sizes(course.series, subject.source.runs)
         sd = numbers.pop("sd")
+        do_agree = sd == 0
         low = sd  # reused, since a large figure has millions of these numbers
         high = np.full_like(sd, np.nan)
-        for mark in np.flatnonzero(~self._subject.is_pooled):
+        for mark in np.flatnonzero(~subject.is_pooled):
             samples = Samples(numbers["runs"][mark].astype(float), numbers["value"][mark], sd[mark])
-            low[mark], high[mark] = samples.ends(is_binary=is_binary)
-        return numbers | {"low": low, "high": high}
+            label = subject.labels[subject.arrangement.first_cells[mark]]
+            low[mark], high[mark] = samples.ends(sizes.get(label))
+        return numbers | {"low": low, "high": high, CLOSES: do_agree & np.isnan(low)}
 
     def _on_marks(self, *, has_intervals: bool) -> str:
         arrangement = self._subject.arrangement

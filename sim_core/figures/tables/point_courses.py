@@ -39,7 +39,7 @@ from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
 from quorumlab.sim_core.results.runs import Runs, positions
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.batches import Batch
-from quorumlab.sim_core.results.series.curves import DrawMeans, Seed
+from quorumlab.sim_core.results.series.curves import DrawMeans, Seed, SeenValues
 from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.arithmetic import Formula
@@ -58,7 +58,7 @@ class Course:
     grid: Values
     sums: MarkSums
     is_never_negative: bool = True
-    are_events: bool = True
+    seen: SeenValues[str] = field(default_factory=SeenValues)
     is_cut: bool = False
     """Whether a point has no number at a place where some of its runs have a value."""
     sizes: set[float] = field(default_factory=set)
@@ -110,7 +110,6 @@ class _PointRuns:
             n=n,
             mean=np.where(n_infinite > 0, divided(total, n), curve.mean),
             sd=np.where(n_infinite > 0, np.nan, curve.sd),
-            are_events=False,
         )
 
     def pairs(self, control: str) -> Pairs:
@@ -157,7 +156,7 @@ def add_runs(
     """Add the numbers of each cell to the sums of the entries that are results of the runs.
 
     A plain mean gets the column `sd` instead of an interval, because the type of interval depends
-    on whether all points have only the values 0 and 1.
+    on whether the values of all points count an event.
 
     Args:
         subject: The resolved contents of the figure.
@@ -183,7 +182,7 @@ def add_runs(
         for place, (course, point) in enumerate(zip(courses, of_courses, strict=True)):
             curve = point.curve
             course.sizes.update(np.unique(curve.n).tolist())
-            course.are_events &= curve.are_events
+            course.seen.add(label, curve)
             course.is_cut |= bool(curve.is_partial.any()) and label not in subject.source.lost
             course.is_never_negative &= curve.is_never_negative
             of_point = {"value": curve.mean, "sd": curve.sd}

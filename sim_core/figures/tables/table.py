@@ -21,7 +21,9 @@ Kind = Literal[
 distribution of runs, and `pairs` two estimates of each point. `courses` and `areas` are over time.
 """
 NUMBERS = ("value", "low", "high", "runs")
-INTERNAL = ("cell", "entry", "is_neutral", "is_pooled", "place", "missing")
+CLOSES = "closes_band"
+"""The column that flags the steps at which all runs agree. They have no interval, so a band closes there."""
+INTERNAL = ("cell", "entry", "is_neutral", "is_pooled", "place", "missing", CLOSES)
 FEWEST_STEPS = 20
 
 
@@ -85,9 +87,7 @@ class FigureTable:
     x_axis: Axis | None = None
     """None if the horizontal axis has names."""
     shows_intervals: bool = True
-    """False if the intervals would hide the curves. They stay in the rows."""
-    on_intervals: str = ""
-    """Why the intervals are not shown, if they would hide the curves."""
+    """Whether `low` and `high` are drawn. In a heat map, they are only in the rows."""
     on_runs: str = ""
     """The note on the numbers of runs, for a heading above several tables."""
     shows_groups: bool = False

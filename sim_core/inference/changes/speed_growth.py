@@ -65,6 +65,6 @@ def growth_of(
 
     def slopes(part: slice) -> Interval:
         turn_slopes = np.polyfit(log_sizes[part], log_times[part], 1)[0].round(12)
-        return interval(turn_slopes.tolist(), is_binary=False)
+        return interval(turn_slopes.tolist())
 
     return Growth(key, sorted(sizes), slopes(slice(None)), slopes(slice(-2, None)))

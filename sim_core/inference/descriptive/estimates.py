@@ -96,7 +96,7 @@ class Estimate(NamedTuple):
             return _around_sd(runs, n, value)
         size = np.where(value > 0, value, 1.0)  # the squares of large squares would overflow
         squares = Samples(n, (value / size) ** 2, np.nanstd((runs / size) ** 2, axis=0, ddof=1))
-        low, high = squares.ends(is_binary=False)
+        low, high = squares.ends()
         return size * np.sqrt(low.clip(min=0)), size * np.sqrt(high)
 
 
@@ -148,7 +148,7 @@ def _around_sd(runs: Values, n: Values, sd: Values) -> tuple[Values, Values]:
     kurtosis = n * np.nansum(((runs - _median(runs, n)) / sd) ** 4, axis=0) / (n - 1) ** 2
     correction = n / (n - z)  # for small samples
     margin = z * correction * np.sqrt((kurtosis - (n - 3) / n) / (n - 1))
-    margin = np.where(n < FEWEST_FOR_SPREAD, np.nan, np.where(sd == 0, 0.0, margin))
+    margin = np.where((n < FEWEST_FOR_SPREAD) | (sd == 0), np.nan, margin)
     return sd * np.sqrt(correction * np.exp(-margin)), sd * np.sqrt(correction * np.exp(margin))
 
 

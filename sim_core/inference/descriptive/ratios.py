@@ -85,4 +85,5 @@ def ratios_of(point: Samples, control: Samples, pairs: Pairs) -> Ratios:
         divisor = np.where(is_unbounded, np.nan, 1 - control_half**2)
         centre = (ratio - joint) / divisor
         half_width = np.sqrt(square.clip(min=0)) / divisor
+    half_width = np.where(half_width > 0, half_width, np.nan)  # the runs may agree by chance
     return Ratios(ratio, centre - half_width, centre + half_width, is_unbounded)

@@ -11,7 +11,7 @@ import numpy as np
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
-from quorumlab.sim_core.results.means.intervals import Interval, interval, is_binary_metric
+from quorumlab.sim_core.results.means.intervals import Interval, event_sizes_of, interval
 from quorumlab.sim_core.results.means.survivors import has_mean, ways_to_a_mean
 from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -64,9 +64,10 @@ class Aim:
         return tuple(dict.fromkeys([self.metric, *(c.metric for c in self.constraints)]))
 
     def means(self, sample: Runs, runs: Runs) -> dict[str, Interval]:
-        """Return each metric's interval in a sample of `runs`, which decide whether it is binary."""
+        """Return each metric's interval in a sample of `runs`, which decide whether it counts an event."""
+        label = next(iter(sample.points), "")
         return {
-            name: interval(optional(sample.values(name)), is_binary=is_binary_metric(runs, name))
+            name: interval(optional(sample.values(name)), event_sizes_of(runs, name).get(label))
             for name in self.metrics
         }
 

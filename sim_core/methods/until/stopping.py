@@ -26,7 +26,7 @@ import numpy as np
 
 from quorumlab.sim_core.inference.selection import Race, Selection, race_of, select_best
 from quorumlab.sim_core.methods.history import of_each_point
-from quorumlab.sim_core.results.events import ROUNDING, are_many
+from quorumlab.sim_core.results.events import are_many, event_sizes, nonzero_ends
 from quorumlab.sim_core.results.means.intervals import Interval, interval
 from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.runs import Runs, optional
@@ -56,13 +56,17 @@ def is_narrow(found: Interval, until: UntilConfig) -> bool:
     >>> is_narrow(found, until), is_narrow(found, UntilConfig(metrics=["f1"], relative=0.1))
     (True, False)
     """
-    half = found.half_width
+    half = _half_width(found)
     if half is None or found.mean is None:
         return False
-    if (found.sd or 0.0) <= ROUNDING * abs(found.mean) and not are_many(found.n):
+    if found.sd == 0 and not are_many(found.n):
         return False  # equal values may only mean that a rare outcome has not occurred yet
     by_width = until.half_width is not None and half <= until.half_width
     return by_width or (until.relative is not None and half <= until.relative * abs(found.mean))
+
+
+def _half_width(found: Interval) -> float | None:
+    return 0.0 if found.sd == 0 and found.half_width is None else found.half_width
 
 
 def stop_of(runs: Runs, until: UntilConfig) -> Stop:
@@ -70,12 +74,15 @@ def stop_of(runs: Runs, until: UntilConfig) -> Stop:
     ended = runs[runs.has_ended]
     intervals = {}
     for name in directed(until.metrics):
-        values = optional(np.where(ended.is_finished, ended.values(name), np.nan))
-        intervals[name] = interval(values if has_mean(values, name, runs.meanings) else [])
+        numbers = np.where(ended.is_finished, ended.values(name), np.nan)
+        values = optional(numbers)
+        sizes = event_sizes({name: nonzero_ends(numbers)}, do_runs_differ=0 in numbers)
+        has_values = has_mean(values, name, runs.meanings)
+        intervals[name] = interval(values if has_values else [], sizes.get(name))
     return Stop(
         replicates=len(ended.finished),
         reached=all(is_narrow(found, until) for found in intervals.values()),
-        half_widths={name: found.half_width for name, found in intervals.items()},
+        half_widths={name: _half_width(found) for name, found in intervals.items()},
     )
 
 

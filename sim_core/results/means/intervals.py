@@ -9,13 +9,21 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.results.events import Values, are_events, scale_of, share_interval
+from quorumlab.sim_core.results.events import (
+    Values,
+    are_events,
+    event_sizes,
+    is_constant,
+    nonzero_ends,
+    scale_of,
+    share_interval,
+)
 from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.means.per_draw import per_draw
 from quorumlab.sim_core.results.means.survivors import ended_values, has_mean
 from quorumlab.sim_core.results.records.categories import category_names
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
-from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.results.runs import Runs, positions
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.formatting import (
     LARGEST_PLAIN,
@@ -33,6 +41,7 @@ class Interval:
     """A mean with its confidence interval. `n` counts only the defined values.
 
     The mean is None if there are no values, or if they do not cover all runs (`survivors.py`).
+    Values that all agree have an `sd` of 0. They have no t interval, since they may agree by chance.
     """
 
     n: int
@@ -46,18 +55,28 @@ class Interval:
 
     @property
     def half_width(self) -> float | None:
-        """Half-width of the interval, or None with fewer than two values."""
+        """Half-width of the interval, or None if there is none."""
         if self.ci_low is None or self.ci_high is None:
             return None
         return self.ci_high / 2 - self.ci_low / 2
 
+    @property
+    def is_lopsided(self) -> bool:
+        """Whether the mean is not the middle of the interval, so that `±` cannot describe it."""
+        if self.mean is None or self.ci_high is None or self.half_width is None:
+            return False
+        size = max(abs(self.mean), self.half_width)
+        return abs(self.ci_high - self.mean - self.half_width) > ROUNDING * size
 
-def interval(values: Values | Sequence[float | None], *, is_binary: bool | None = None) -> Interval:
+
+def interval(values: Values | Sequence[float | None], event_size: float | None = None) -> Interval:
     """Return mean, sd and the 95 % t interval of the values that are defined.
 
-    A metric that is 0 or 1 gets an exact interval. `is_binary` marks such a metric. By default, it
-    is inferred from the values. An infinite value makes the mean infinite, without an interval.
+    With an `event_size`, all values are 0 or that size, and get the exact interval of a share,
+    scaled. An infinite value makes the mean infinite, without an interval.
 
+    >>> round(interval([0.0] * 30, event_size=0.02).ci_high, 5)
+    0.00231
     >>> found = interval([1.0, 2.0, 3.0, None])
     >>> found.n, found.mean, round(found.ci_low, 3)
     (3, 2.0, -0.484)
@@ -76,12 +95,20 @@ def interval(values: Values | Sequence[float | None], *, is_binary: bool | None 
     mean = float((finite / scale).mean()) * scale + 0.0
     if finite.size == 1:
         return Interval(1, mean, None, None, None)
-    sd = float((finite / scale).std(ddof=1)) * scale
-    if are_events(values) if is_binary is None else is_binary:
-        ends = share_interval(int(finite.sum()), finite.size, 1 - CONFIDENCE)
+    sd = 0.0 if is_constant(finite) else float((finite / scale).std(ddof=1)) * scale
+    if event_size is not None:
+        ends = _of_events(int(np.count_nonzero(finite)), finite.size, event_size)
         return Interval(int(finite.size), mean, *ends, sd)
+    if not sd:
+        return Interval(int(finite.size), mean, None, None, sd)
     half_width = float(t_quantile(finite.size - 1)) * sd / math.sqrt(finite.size)
     return Interval(int(finite.size), mean, mean - half_width, mean + half_width, sd)
+
+
+def _of_events(k: int, n: int, size: float) -> tuple[float, float]:
+    """Return the exact interval of the mean of `n` runs, of which `k` are `size` and the others 0."""
+    low, high = sorted(size * end + 0.0 for end in share_interval(k, n, 1 - CONFIDENCE))
+    return low, high
 
 
 def t_quantile(freedom: float | Values, alpha: float = 1 - CONFIDENCE) -> Values:
@@ -106,23 +133,26 @@ class Samples(NamedTuple):
     mean: Values
     sd: Values
 
-    def ends(self, *, is_binary: bool) -> tuple[Values, Values]:
-        """Return the ends of each sample's `interval`, or NaN for fewer than two values.
+    def ends(self, event_size: float | None = None) -> tuple[Values, Values]:
+        """Return the ends of each sample's `interval`, or NaN if it has none.
 
-        >>> low, high = Samples(np.array([3.0]), np.array([2.0]), np.array([1.0])).ends(is_binary=False)
+        >>> low, high = Samples(np.array([3.0]), np.array([2.0]), np.array([1.0])).ends()
         >>> low.round(3).tolist()
         [-0.484]
         """
-        if is_binary:
-            counts = zip((self.mean * self.n).tolist(), self.n.tolist(), strict=True)
+        if event_size is not None:
+            counts = zip((self.mean / event_size * self.n).tolist(), self.n.tolist(), strict=True)
             ends = [
-                share_interval(round(k), int(n), 1 - CONFIDENCE) if n > 1 else (math.nan, math.nan)
+                _of_events(round(k), int(n), event_size)
+                if n > 1 and math.isfinite(k)
+                else (math.nan, math.nan)
                 for k, n in counts
             ]
             low, high = np.reshape(ends, (-1, 2)).T
             return low, high
         sizes, places = np.unique(np.maximum(self.n, 2), return_inverse=True)  # t is slow
         half = t_quantile(sizes - 1)[places] * self.sd / np.sqrt(sizes)[places]
+        half[self.sd == 0] = np.nan
         return self.mean - half, self.mean + half
 
 
@@ -140,6 +170,8 @@ def in_words(found: Interval | None) -> str:
         return with_range(found.mean, found.range_low, found.range_high, found.half_width)
     size = max(abs(found.mean), found.half_width or 0.0)
     if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
+        if found.is_lopsided:
+            return f"{found.mean:.4g} [{found.ci_low:.2g}, {found.ci_high:.2g}]"
         margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
         return f"{found.mean:.4g}{margin}"
     half_width = found.half_width or 0.0
@@ -150,7 +182,7 @@ def in_words(found: Interval | None) -> str:
     text = f"{found.mean:,.{digits}f}"
     if found.ci_high is None:
         return text
-    if abs(found.ci_high - found.mean - half_width) > ROUNDING * size:
+    if found.is_lopsided:
         return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
     return f"{text} ± {half_width:,.{digits}f}"
 
@@ -188,6 +220,19 @@ def is_binary_metric(runs: Runs, name: str) -> bool:
     )
 
 
+def event_sizes_of(runs: Runs, name: str) -> dict[str, float]:
+    """Return the `event_sizes` of a metric by label. It is empty unless the metric counts an event."""
+    if is_binary_metric(runs, name):
+        return dict.fromkeys(runs.points, 1.0)
+    values = runs.values(name)
+    if runs.meanings.of(name).is_count or not (values == 0).any():
+        return {}
+    of_points = {label: values[rows] for label, rows in positions(runs.label).items()}
+    ends = {label: nonzero_ends(own) for label, own in of_points.items()}
+    has_both = any(ends[label] and (own == 0).any() for label, own in of_points.items())
+    return event_sizes(ends, do_runs_differ=True) if has_both else {}
+
+
 def _is_of_category(runs: Runs, name: str) -> bool:
     """Return whether a name is a share such as `winner=red`, even if no run has that value."""
     return "=" in name and any(name.startswith(f"{category}=") for category in category_names(runs))
@@ -206,12 +251,12 @@ def point_intervals(
     points: dict[str, dict[str, Interval]] = {label: {} for label in labels}
     for name in names:
         measured_runs = per_measurement(runs, name)
-        is_binary = is_binary_metric(measured_runs, name)
-        estimate = _with_range if has_draws and not is_binary else interval
+        sizes = event_sizes_of(measured_runs, name)
+        estimate = _with_range if has_draws and not sizes else interval
         ended = ended_values(measured_runs, name)
         for label, point in points.items():
             values = ended.get(label, [])
-            point[name] = estimate(values, is_binary=is_binary)
+            point[name] = estimate(values, sizes.get(label))
             if point[name].n < len(values) and not has_mean(values, name, meanings):
                 point[name] = Interval(point[name].n, None, None, None, None)
     return list(points.values())
@@ -224,8 +269,8 @@ def central_range(values: Values, alpha: float = 0.05) -> tuple[float, float]:
     return low * scale, high * scale
 
 
-def _with_range(values: Sequence[float | None], *, is_binary: bool | None) -> Interval:
-    estimate = interval(values, is_binary=is_binary)
+def _with_range(values: Sequence[float | None], event_size: float | None) -> Interval:
+    estimate = interval(values, event_size)
     if estimate.sd is None:
         return estimate
     all_values = np.array(values, dtype=np.float64)

@@ -13,19 +13,19 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterator
+from dataclasses import dataclass, field
 from itertools import groupby
 from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.events import Values, event_sizes
 from quorumlab.sim_core.results.means.per_draw import has_several_seeds
 from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression, parse_threshold
-from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import COLUMNS, COST, PREFIX, RESOURCES
 
 Seed = tuple[int, int]
@@ -78,9 +78,23 @@ def _draws_of(runs: Runs) -> Iterator[tuple[str, Seed]]:
         yield label, pairing if draw is None else (pairing[0], draw)
 
 
-def is_share_of_runs(series: Collection[str], meanings: Meanings, runs: Runs) -> bool:
-    """Return whether the mean of series with only 0 and 1 is a share, which has an exact interval."""
-    return not (any(meanings.of(name).is_count for name in series) or uses_no_randomness(runs))
+@dataclass
+class SeenValues[Point]:
+    """Collects what the curves of all points show about whether a series counts an event."""
+
+    nonzero: dict[Point, frozenset[float]] = field(default_factory=dict)
+    do_runs_differ: bool = False
+
+    def add(self, point: Point, curve: Curve) -> None:
+        """Add the curve of a point."""
+        self.nonzero[point] = curve.nonzero
+        self.do_runs_differ |= bool((curve.sd > 0).any())
+
+    def event_sizes(self, series: Collection[str], runs: Runs) -> dict[Point, float]:
+        """Return the `event_sizes` of the points, if the curves are made of `series` of these runs."""
+        sizes = event_sizes(self.nonzero, do_runs_differ=self.do_runs_differ)
+        is_count = any(runs.meanings.of(name).is_count for name in series)
+        return sizes if sizes and not (is_count or uses_no_randomness(runs)) else {}
 
 
 class StepCurve(NamedTuple):

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.events import Values, nonzero_ends
 
 Flags = NDArray[np.bool_]
 
@@ -20,8 +20,8 @@ class Curve(NamedTuple):
     """The number of runs at each step, or 0 where one of them has no value."""
     mean: Values
     sd: Values
-    are_events: bool
-    """Whether all values are 0 or 1."""
+    nonzero: frozenset[float]
+    """At least two of the values other than 0, or all of them if there are fewer."""
     is_never_negative: bool
     is_partial: Flags
     """The steps at which only some of the runs have a value."""
@@ -43,7 +43,7 @@ class RunningSums:
         """Four rows: the count, the origin, the sum of deviations, and the sum of their squares."""
         self.is_lacking = np.zeros(n_steps, dtype=bool)
         """The steps at which some run is undefined."""
-        self._are_events = True
+        self._nonzero = frozenset[float]()
         self._is_never_negative = True
 
     def add(self, values: Values) -> None:
@@ -51,8 +51,8 @@ class RunningSums:
         self.is_lacking |= np.isnan(values).any(axis=0)
         is_counted = np.abs(values) <= self._largest
         self._is_never_negative = self._is_never_negative and not (values < 0).any()
-        if self._are_events:
-            self._are_events = not (is_counted & (values != 0) & (values != 1)).any()
+        if len(self._nonzero) < 2:
+            self._nonzero |= nonzero_ends(values[is_counted])
         n, origin, distances, squares = self._sums
         highest = values.max(axis=0, where=is_counted, initial=-math.inf)
         np.copyto(origin, highest, where=n == 0)
@@ -70,4 +70,4 @@ class RunningSums:
             mean = (n * origin + distances) / n
             sd = np.sqrt(np.maximum(squares - distances * distances / n, 0) / (n - 1))
         mean[self.is_lacking] = sd[self.is_lacking] = np.nan
-        return Curve(n, mean, sd, self._are_events, self._is_never_negative, counted > n)
+        return Curve(n, mean, sd, self._nonzero, self._is_never_negative, counted > n)

@@ -21,10 +21,10 @@ from quorumlab.sim_core.results.means.intervals import Samples
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
 from quorumlab.sim_core.results.series.curves import (
+    SeenValues,
     StepCurve,
     curves_of_points,
     curves_of_runs,
-    is_share_of_runs,
 )
 from quorumlab.sim_core.results.series.spans import extreme_steps
 from quorumlab.sim_core.results.series.steps import StepsOf, axes_of
@@ -113,19 +113,20 @@ def _curves_over_axis(
     meanings = runs.meanings
     subjects = curves_of_points(aligned) if of_points else curves_of_runs(aligned)
     kept: dict[Subject, dict[str, _Kept]] = {}
-    binary = set(aligned.names)  # as in a figure, all points have the same kind of interval
+    seen = {name: SeenValues[Subject]() for name in aligned.names}
     for subject, curves in subjects:
-        binary -= {name for name, own in curves.items() if not own.curve.are_events}
+        for name, own in curves.items():
+            seen[name].add(subject, own.curve)
         if any(len(own.steps) > 1 or own.steps[0] > aligned.first_step for own in curves.values()):
             kept[subject] = {
                 name: _thin(curves[name], rows, aligned.times.rounding)
                 for name in meanings.main(curves)
             }
-    shares = {name for name in binary if is_share_of_runs([name], meanings, runs)}
+    sizes = {name: values.event_sizes([name], runs) for name, values in seen.items()}
     keys = mlflow_keys(aligned.names, list(BOUNDS))
     return {
         subject: [
-            _with_bounds(keys[name], own, is_binary=name in shares) for name, own in curves.items()
+            _with_bounds(keys[name], own, sizes[name].get(subject)) for name, own in curves.items()
         ]
         for subject, curves in kept.items()
     }
@@ -149,9 +150,9 @@ def _thin(whole: StepCurve, rows: int, rounding: float) -> _Kept:
     return _Kept(steps[places].astype(np.intp), samples)
 
 
-def _with_bounds(key: str, kept: _Kept, *, is_binary: bool) -> Thinned:
+def _with_bounds(key: str, kept: _Kept, event_size: float | None) -> Thinned:
     with np.errstate(over="ignore", invalid="ignore"):  # these become gaps
-        ends = kept.samples.ends(is_binary=is_binary)
+        ends = kept.samples.ends(event_size)
     keys = [f"steps/{key}{ending}" for ending in ("", *BOUNDS)]
     return Thinned(keys, kept.steps, np.array([kept.samples.mean, *ends]))
 

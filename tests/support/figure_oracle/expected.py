@@ -221,6 +221,17 @@ class _Curves:
         return estimates.estimate_of(values, *fields, is_binary=is_binary(entry))
 
     def _mean(self, cell, entry):
+        """Runs that agree have no confidence interval. The band of a mean over time closes there."""
+        found = self._mean_of_any_width(cell, entry)
+        description = self.description
+        if description.errorbar in ("sd", "range") or description.estimator == "median":
+            return found
+        do_agree = np.isclose(found["low"], found["high"], rtol=1e-9, atol=0)
+        if description.is_over_time and description.is_mean_with_interval and not self.controls:
+            return found.assign(closes_band=do_agree)
+        return found.assign(low=found["low"].mask(do_agree), high=found["high"].mask(do_agree))
+
+    def _mean_of_any_width(self, cell, entry):
         values = self._values(cell, entry)
         if not self.controls:
             dots = self._values_of_runs(cell, entry)  # also those of a point without a mean

@@ -101,6 +101,8 @@ def _judge_rows(rows, expected, factors, x, numbers):
         for row in own:
             names = row.get("point", {}) | curve.panel | curve.colour | {"outcome": curve.outcome}
             wanted = row | names | ({x: row["x"]} if x else {})
+            if row.get("closes_band") is True:
+                wanted |= {"low": math.nan, "high": math.nan}
             compared = [name for name in numbers if name != "runs" or not curve.is_theory]
             same = by_key[_key(wanted, [*factors, "outcome"])]
             match = next((each for each in same if _agrees(each, wanted, compared)), None)

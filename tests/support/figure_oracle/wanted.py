@@ -1,7 +1,6 @@
 """The marks that a curve must have in its panel, and those that it may have."""
 
 import math
-import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
@@ -39,12 +38,11 @@ def wanted_marks(curve, expected, panel):
 def claims_intervals(panel):
     """Return whether the subtitles promise intervals in this panel.
 
-    One that tells how wide they are promises none. `BANDS_KEY` explains the bands of several
-    outcomes, of which some may have none.
+    `BANDS_KEY` explains the bands of several outcomes, of which some may have none.
     """
     has_bands = any(mark.kind in ("band", "range") for mark in panel.marks)
     notes = panel.notes if has_bands else panel.notes.replace(BANDS_KEY, "")
-    return "95 %" in notes and not re.search("intervals (are about|reach up to)", notes)
+    return "95 %" in notes
 
 
 def _at(x, y):

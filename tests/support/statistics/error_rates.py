@@ -126,9 +126,10 @@ def coverage(rule, batch, trials=TRIALS):
     rng, until, n_covered = np.random.default_rng(batch), UntilConfig(metrics=["x"], **target), 0
     for _ in range(trials):
         values = draw(rng, rng.random(until.maximum)).tolist()
-        intervals = (interval(values[:n]) for n in range(batch, until.maximum, batch))
-        found = next((each for each in intervals if is_narrow(each, until)), interval(values))
-        n_covered += found.ci_low <= truth <= found.ci_high
+        size = 1.0 if {*values} <= {0, 1} else None
+        intervals = (interval(values[:n], size) for n in range(batch, until.maximum, batch))
+        found = next((each for each in intervals if is_narrow(each, until)), interval(values, size))
+        n_covered += found.half_width is not None and found.ci_low <= truth <= found.ci_high
     return n_covered / trials
 
 

@@ -189,7 +189,7 @@ def test_timing_does_not_make_copies_a_fact():
 def test_constant_is_no_probability(value):
     runs = records("a", same=[value] * 10, other=np.arange(10.0))
     found = point_intervals(as_runs(runs), "a")[0]["same"]
-    assert (found.ci_low, found.ci_high) == (value, value)
+    assert (found.mean, found.sd, found.ci_low, found.ci_high) == (value, 0, None, None)
 
 
 def curves(label, shape):

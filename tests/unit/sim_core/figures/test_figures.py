@@ -256,9 +256,11 @@ def test_figure_names_the_value_at_which_its_line_lies():
     )
 
 
-def test_intervals_of_two_runs_do_not_flatten_the_means():
+def test_intervals_are_drawn_however_wide_they_are():
     runs = runs_of(lambda seed, size: size * (1 + seed), grid(size=[1, 2, 3]), 2)
-    assert chart_of(runs, x="size").data["high"].isna().all()
+    high = [size * (1.5 + stats.t.ppf(0.975, 1) / 2) for size in (1, 2, 3)]
+    assert chart_of(runs, x="size").data["high"].tolist() == pytest.approx(high)
+    assert chart_of(runs, x="size", errorbar="none").data["high"].isna().all()
 
 
 def test_shares():

@@ -58,9 +58,8 @@ def test_running_sums_agree_with_numpy_even_if_the_spread_is_tiny():
 def test_final_value_stands_in_where_the_point_has_a_value():
     found = curves({"a": [[1], [2, 4, nan, 4]], "b": [[0, 1, nan, 1]]}, after_end="last")
     assert (found["a"].steps.tolist(), found["a"].mean.tolist()) == ([0, 1, 3], [1.5, 2.5, 2.5])
-    assert (found["a"].is_carried, found["a"].are_events, found["b"].are_events) == (
-        (True, False, True)
-    )
+    assert found["a"].is_carried
+    assert (len(found["a"].nonzero) > 1, found["b"].nonzero) == (True, {1})
 
 
 @pytest.mark.parametrize("horizon", [1, 4], ids=["lists", "steps"])
