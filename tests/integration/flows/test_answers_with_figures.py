@@ -211,6 +211,7 @@ def test_single_curve_is_described_by_both_its_ends(model, x, more):
     first, last, *_ = (line for line in done.out.splitlines() if line.startswith("•"))
     assert "the first value of q is 92" in first
     assert re.search("(the last value of q|q at the last step) is 63", last)
+    assert ("The time axis is the model's year." in done.out) == (model == "clocked")
 
 
 def test_named_outcome_comes_before_the_others_of_its_figure():
@@ -231,4 +232,3 @@ figures: {f: {x: t, y: v, color: a}}
     done = attempt("+study=log", "experiment.name=log", "output.tables=true")
     found = [line.strip() for line in done.out.splitlines() if line.startswith("•")]
     assert found == ["• level rises with a (from 2 at a 1 to 6 at 3)"]
-    assert "The time axis is the model's t." in done.out
