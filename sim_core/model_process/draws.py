@@ -32,8 +32,10 @@ from typing import Any
 from . import opened
 from .calling.seeds import PLAIN
 from .generators import GENERATORS, derived_seed, is_loaded
-from .hooks import before_call, when_imported
+from .hooks import when_imported
 from .messages import Request, Response
+from .seed_calls import seed_calls
+from .startup._quorumlab_audit import listen
 from .startup._quorumlab_files import STARTS_A_PROGRAM
 from .startup._quorumlab_use import MODEL_PROCESS, STANDARD_FOLDERS, STARTED, UNSEEN, module_of
 
@@ -49,6 +51,8 @@ UNWATCHED = frozenset(
 DEVICES = ("/dev/random", "/dev/urandom")
 HARMLESS_IMPORTS = ("numpy", "scipy")
 """Their import makes only the generator of `numpy.random`, and some for the examples in docstrings."""
+MAX_MESA_MODELS = 100
+"""A run that makes more is suspect. The first states of each take 25 kB until the run ends."""
 
 
 class DrawWatch:
@@ -60,11 +64,11 @@ class DrawWatch:
         self._has_audit_hook = False
         self._of_mesa: list[tuple[Any, Any, object]] = []
         """The two generators of each Mesa model, with their first states."""
-        before_call(random.Random, "seed", self._note_source)
+        seed_calls().before_python_seed = self._note_source
         for module, name in ((random, "_urandom"), (os, "urandom"), (os, "getrandom")):
             if hasattr(module, name):
-                _replace(module, name, self._note_source)
-        _replace(random, "getstate", self._note_state)
+                self._replace(module, name, self._note_source)
+        self._replace(random, "getstate", self._note_state)
         when_imported("numpy.random", self._watch_numpy)
         when_imported("mesa.model", self._watch_mesa)
 
@@ -77,7 +81,7 @@ class DrawWatch:
         is_judged = request["task"] is None and request["replicate"] == 0 and not has_import_drawn
         if is_judged and not (self._has_audit_hook or self._is_suspect):
             self._has_audit_hook = True
-            sys.addaudithook(self._audit)
+            listen(("open", *UNWATCHED), self._audit)
         n_earlier = len(self._of_mesa)
         try:
             for response in responses:
@@ -99,29 +103,29 @@ class DrawWatch:
         unseen = (f"{UNSEEN}:", f"{STARTED}:")
         return not any(use.startswith(unseen) for use in opened.report()["used"])
 
-    def _note_source(self, *_: Any, **__: Any) -> None:
+    def _note_source(self) -> None:
         if not (self._is_suspect or self._is_paused):
             self._is_suspect = _is_for_the_model(sys._getframe())
 
-    def _note_state(self, *_: Any, **__: Any) -> None:
+    def _note_state(self) -> None:
         caller = sys._getframe(2)  # above `_replace`'s function
         self._is_suspect |= not caller.f_code.co_filename.startswith(MODEL_PROCESS)
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if event in UNWATCHED or (event == "open" and str(arguments[0]) in DEVICES):
+        if event != "open" or str(arguments[0]) in DEVICES:
             self._note_source()
 
     def _watch_numpy(self, module: Any) -> None:
         """Watch the private function through which the seed of every new generator goes."""
-        _replace(module, "get_state", self._note_state)
+        self._replace(module, "get_state", self._note_state)
         calls: list[bool] = []
 
-        def note(*_: Any) -> None:
+        def note() -> None:
             calls[:] = [True]
             self._note_source()
 
         if hasattr(module.bit_generator, "_coerce_to_uint32_array"):
-            _replace(module.bit_generator, "_coerce_to_uint32_array", note)
+            self._replace(module.bit_generator, "_coerce_to_uint32_array", note)
         self._unnoticed(module.SeedSequence, 1)
         self._is_suspect |= not calls  # this version of NumPy cannot be watched
 
@@ -134,10 +138,26 @@ class DrawWatch:
             generators = getattr(model, "random", None), getattr(model, "rng", None)
             if type(generators[0]) is not random.Random or not hasattr(generators[1], "spawn"):
                 self._is_suspect = True
+            self._is_suspect |= len(self._of_mesa) >= MAX_MESA_MODELS
             if not self._is_suspect:
                 self._of_mesa.append((*generators, _states_of(*generators)))
 
         module.Model.__init__ = watched
+
+    def _replace(self, module: Any, name: str, action: Callable[[], None]) -> None:
+        """Let a module's function first call `action`, until the process is suspect."""
+        original = getattr(module, name)
+
+        @functools.wraps(original)
+        def watched(*arguments: Any, **keywords: Any) -> Any:
+            if not self._is_suspect:
+                action()
+            return original(*arguments, **keywords)
+
+        # With these names, a checkpoint finds it.
+        watched.__module__ = module.__name__
+        watched.__qualname__ = name
+        setattr(module, name, watched)
 
     def _unnoticed(self, function: Callable[..., object], /, *given: Any, **named: Any) -> object:
         was_paused = self._is_paused
@@ -166,14 +186,6 @@ def _are_as_seeded(seed: int) -> bool:
 
 def _states_of(of_python: Any, of_numpy: Any) -> object:
     return of_python.getstate(), repr(of_numpy.bit_generator.state)
-
-
-def _replace(module: Any, name: str, action: Callable[..., object]) -> None:
-    """Let a module's function first call `action`. A checkpoint can still name the function."""
-    before_call(module, name, action)
-    function = getattr(module, name)
-    function.__module__ = module.__name__
-    function.__qualname__ = name
 
 
 def _is_for_the_model(frame: Any) -> bool:

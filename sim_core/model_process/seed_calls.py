@@ -33,7 +33,7 @@ import sys
 from _thread import get_ident
 from collections import deque
 from collections.abc import Callable, Collection, Iterator
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any
 
 from .seed_places import line_of, place_of_frame
@@ -77,7 +77,7 @@ def hashed(words: str) -> int:
 
 def plain_seed(given: Any) -> Any:
     """Return a seed as an integer, a list or a string. Return None for an object such as a generator."""
-    if isinstance(given, (float, str, bytes, bytearray)):
+    if type(given) is int or isinstance(given, (float, str, bytes, bytearray)):
         return given
     if isinstance(given, (list, tuple, range)) or getattr(given, "ndim", 0) > 0:
         parts = [plain_seed(each) for each in given]
@@ -88,20 +88,92 @@ def plain_seed(given: Any) -> Any:
         return None
 
 
+class CallPath:
+    """The frames from a call outwards, up to `MAX_CALLERS` of the model's own. The root has none.
+
+    A model may make a generator for each of a million agents. So the paths form a tree, in which a later
+    call from the same statements finds all that is known about them, with one look-up for each frame.
+    """
+
+    def __init__(self, code: CodeType | None = None, length: int = 0) -> None:
+        self.code = code
+        """The code of the outermost frame."""
+        self.length = length
+        self.is_complete = False
+        self.own: tuple[int, ...] = ()
+        """The distances of the model's own frames from the call."""
+        self.library: int | None = None
+        """The distance of the library's frame that the model has called, if there is one."""
+        self.function = ""
+        """The name of the model's nearest function."""
+        self.places: list[str] = []
+        self.is_noted = False
+        """Whether the notes take no more seeds from here."""
+        self.longer: dict[tuple[int, int], CallPath] = {}
+
+    def leading_to(self, frame: FrameType | None, package: str) -> CallPath:
+        """Return the complete path, below this root, of the call that a frame is making."""
+        path = self
+        while frame is not None:
+            code = frame.f_code
+            key = code.co_firstlineno, frame.f_lasti  # a hash of the code would read all of it
+            longer = path.longer.get(key)
+            if longer is None or longer.code is not code:
+                longer = path.longer[key] = path._extended(frame, package)
+            path = longer
+            if path.is_complete:
+                break
+            frame = frame.f_back
+        return path
+
+    def _extended(self, frame: FrameType, package: str) -> CallPath:
+        """Return this path with one more frame."""
+        code = frame.f_code
+        module = str(frame.f_globals.get("__name__"))
+        path = CallPath(code, self.length + 1)
+        path.own = self.own
+        path.library = self.library
+        path.function = self.function
+        if "SeedCalls" in frame.f_globals or module.startswith(("quorumlab.", "quorumlab_worker")):
+            path.is_complete = not code.co_flags & inspect.CO_VARKEYWORDS  # it is no mere wrapper
+        elif code.co_filename.startswith("<frozen importlib") and not self.own:
+            path.is_complete = True
+        elif is_of_the_model(module, frame.f_globals.get("__file__") or code.co_filename, package):
+            path.own = (*self.own, self.length)
+            path.function = self.function or code.co_name
+            path.is_complete = len(path.own) == MAX_CALLERS
+        elif not self.own and module != "random":  # `Random(42)` only passes its seed on
+            path.library = self.length
+        return path
+
+
+def outwards(frame: Any, distance: int) -> Any:
+    """Return a frame's caller at some distance."""
+    for _ in range(distance):
+        frame = frame.f_back
+    return frame
+
+
 class SeedCalls:
     """The calls of this process that seed a generator. Get the one instance from `seed_calls`."""
 
     def __init__(self) -> None:
         self.package = ""
         """The module or package of the model. It is the model's own code even if it is installed."""
-        self.note: Callable[[str, list[str], Any], object] = lambda *_: None
-        """Gets the name of the function, the places from the call outwards, and the seed."""
+        self.note: Callable[[str, list[str], Any], bool] = lambda *_: True
+        """Gets the name of the function, the places from the call outwards, and the seed.
+
+        It returns True if it needs no further seeds from these places.
+        """
+        self.before_python_seed: Callable[[], None] = lambda: None
+        """Is called whenever any code seeds a `random.Random`."""
         self.n_unseeded: dict[str, int] = {}
         """How many generators without a seed each function of the model has made in this run."""
         self._seed: int | None = None
         self._handed: Collection[int] = ()
         self._kept: Collection[str] | None = None
         self._thread = (0, 0)
+        self._paths = CallPath()
 
     def start(
         self,
@@ -124,6 +196,7 @@ class SeedCalls:
         self._handed = handed
         self._kept = kept
         self._thread = (os.getpid(), get_ident()) if is_alone else (0, 0)
+        self._paths = CallPath()
 
     def watch(self, module: Any) -> None:
         """Replace the functions and classes of a module of `WATCHED`."""
@@ -149,6 +222,11 @@ class SeedCalls:
 
         @functools.wraps(original)
         def seeded(*arguments: Any, **keywords: Any) -> Any:
+            if not keywords and len(arguments) == position + 1:  # the usual call, kept quick
+                chosen = self.choose(name, arguments[position])
+                if chosen is arguments[position]:
+                    return original(*arguments)
+                return original(*arguments[:position], chosen)
             key = next((key for key in SEED_KEYWORDS if keywords.get(key) is not None), None)
             if key is not None:
                 keywords[key] = self.choose(name, keywords[key], keywords.get("spawn_key"))
@@ -192,53 +270,45 @@ class SeedCalls:
 
     def choose(self, name: str, given: Any, spawn_key: Any = None) -> Any:
         """Return the seed for a call of the function `name`, which is under way."""
-        seed = plain_seed(given)
+        if name == "random.Random":
+            self.before_python_seed()
+        seed = given if given is None or type(given) is int else plain_seed(given)
         if (seed is None and given is not None) or (type(seed) is int and seed in self._handed):
             return given
-        own, library = self._callers(sys._getframe(2))  # noqa: SLF001
-        if not own:
+        frame = sys._getframe(2)  # noqa: SLF001
+        path = self._paths.leading_to(frame, self.package)
+        if not path.own:
             return given
         if given is None:
             # Libraries use `random` for the names of files too, which must differ between runs.
-            return self._new_seed(name, own[0]) if not library or "numpy" in name else None
-        if library and name not in OF_GLOBAL_GENERATORS and not was_given(library, own[0], seed):
+            is_wanted = path.library is None or "numpy" in name
+            return self._new_seed(name, path.function) if is_wanted else None
+        if path.is_noted and self._kept is None:
             return given
+        if path.library is not None and name not in OF_GLOBAL_GENERATORS:
+            library = outwards(frame, path.library)
+            if not was_given(library, outwards(frame, path.own[0]), seed):
+                return given
         kept = self._kept or ()
-        places = [line_of(f) if kept and line_of(f) in kept else place_of_frame(f) for f in own]
-        self.note(name, places, [seed, list(spawn_key)] if spawn_key else seed)
-        if self._seed is None or self._kept is None or any(place in kept for place in places):
+        if not path.places:
+            own = [outwards(frame, distance) for distance in path.own]
+            path.places = [
+                line_of(f) if kept and line_of(f) in kept else place_of_frame(f) for f in own
+            ]
+        if not path.is_noted:
+            noted = [seed, list(spawn_key)] if spawn_key else seed
+            path.is_noted = self.note(name, path.places, noted)
+        if self._seed is None or self._kept is None or any(map(kept.__contains__, path.places)):
             return given
         return varied(seed, self._seed)
 
-    def _new_seed(self, name: str, caller: FrameType) -> Any:
+    def _new_seed(self, name: str, function: str) -> Any:
         """Return the seed of a generator that has none. Forks and threads could not share the count."""
         if (os.getpid(), get_ident()) != self._thread:
             return None
-        function = caller.f_code.co_name
         count = self.n_unseeded[function] = self.n_unseeded.get(function, 0) + 1
         seed = hashed(f"{self._seed}/{function}/{count}")
         return [seed >> 32 * n & 2**32 - 1 for n in range(4)] if name in TAKING_32_BITS else seed
-
-    def _callers(self, frame: FrameType | None) -> tuple[list[FrameType], FrameType | None]:
-        """Return the nearest frames of the model's code, and the frame of a library that it has called."""
-        own: list[FrameType] = []
-        library = None
-        while frame is not None and len(own) < MAX_CALLERS:
-            file = frame.f_code.co_filename
-            module = str(frame.f_globals.get("__name__"))
-            if "SeedCalls" in frame.f_globals or module.startswith(
-                ("quorumlab.", "quorumlab_worker")
-            ):
-                if not frame.f_code.co_flags & inspect.CO_VARKEYWORDS:  # it is no mere wrapper
-                    break
-            elif file.startswith("<frozen importlib") and not own:
-                break
-            elif is_of_the_model(module, frame.f_globals.get("__file__") or file, self.package):
-                own.append(frame)
-            elif not own and module != "random":  # `Random(42)` only passes its seed on
-                library = frame
-            frame = frame.f_back
-        return own, library
 
 
 def seed_calls() -> SeedCalls:

@@ -85,14 +85,14 @@ class SeedNotes:
         for line in sorted(lines):
             self._add(*json.loads(line))
 
-    def note(self, name: str, places: list[str], seed: Any) -> None:
-        """Note a call of the function `name`, before it takes effect."""
+    def note(self, name: str, places: list[str], seed: Any) -> bool:
+        """Note a call of the function `name`, before it takes effect. Return whether its site is full."""
         if self._pending is None or name not in OF_GLOBAL_GENERATORS:
-            self._add(places, seed)
-            return
+            return self._add(places, seed)
         generator = name.rpartition(".")[0]
         self._settle(generator)
         self._pending[generator] = places, seed
+        return False
 
     def note_numba(self) -> None:
         """Note the states of Numba's generators at the end of a run."""
@@ -125,19 +125,21 @@ class SeedNotes:
             self._add(places, seed)
         generator.set_state(module, state)
 
-    def _add(self, places: list[str], seed: Any) -> None:
+    def _add(self, places: list[str], seed: Any) -> bool:
+        """Add a seed to its site. Return True if there is no room for it."""
         site = CALLED_FROM.join(places)
         if site not in self.seeds and len(self.seeds) >= MAX_SITES:
-            return
+            return True
         seeds = self.seeds.setdefault(site, [])
         if len(seeds) >= MAX_SEEDS:
-            return
+            return True
         if not (isinstance(seed, int) and abs(seed) < 2**63):
             text = repr(seed)
             seed = text if len(text) <= MAX_SHOWN else f"{hashed(text):x}"
         if seed not in seeds:
             seeds.append(seed)
             self._pass_on(places, seed)
+        return False
 
     def _pass_on(self, places: list[str], seed: Any) -> None:
         if self._pipe is not None and os.getpid() != self._process:

@@ -31,6 +31,7 @@ from ..hooks import before_call, when_imported
 from ..libraries import copy
 from ..position import note_modules
 from ..protocol import PACKAGE_FOLDER, is_own_file
+from ..startup._quorumlab_audit import listen
 from ..startup._quorumlab_links import is_in_copy
 from ..startup._quorumlab_use import OPENS_FILES, files_opened_by
 
@@ -175,7 +176,7 @@ class ImportWatch:
         self._watch(atexit, "register", self._made)
         when_imported("threading", lambda module: self._watch(module.Thread, "start", self._made))
         when_imported("numpy.random", self._watch_numpy)
-        sys.addaudithook(self._audit)
+        listen(("import", *OPENS_FILES, "os.mkdir", "os.link", "os.symlink"), self._audit)
         note_modules(len(sys.modules))
         return self
 

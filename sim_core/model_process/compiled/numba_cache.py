@@ -1,8 +1,8 @@
 """Store the machine code of Numba's functions, and load it in later runs.
 
 Each entry is one file, named by its key (`numba_key.py`), which appears whole or not at all. So processes
-need no lock, and a kill leaves no damage. This replaces `cache=True` in the user's own code. Libraries that
-ask for Numba's cache keep it.
+need no lock, and a kill leaves no damage. This replaces `cache=True` in the user's own code
+(`startup/_quorumlab_numba.py`). Libraries that ask for Numba's cache keep it.
 
 Loading an entry leaves the process as compiling would. Compiling a function also compiles those that it
 calls, with the values of that moment and with its own options. So an entry lists these calls, and they are
@@ -27,12 +27,11 @@ from weakref import WeakKeyDictionary
 
 from llvmlite.binding import address_of_symbol
 from numba.core import bytecode, compiler, serialize, sigutils
-from numba.core.caching import Cache, NullCache
+from numba.core.caching import NullCache
 from numba.core.compiler_lock import global_compiler_lock
 from numba.core.registry import CPUDispatcher, cpu_target
 from numba.core.targetconfig import ConfigStack
 
-from ..protocol import is_own_file
 from .numba_key import EXTENSIONS, Key, Unhashable, is_of_numba, is_of_typed_container
 
 Call = tuple[Any, tuple[Any, ...], Any]
@@ -43,7 +42,6 @@ def install(folder: Path) -> None:
     """Let each function that Numba compiles for the CPU use the cache in a folder."""
     _replace(CPUDispatcher, "compile", MachineCode(folder).compile)
     _replace(CPUDispatcher, "parallel_diagnostics", _diagnostics_unless_loaded)
-    _replace(Cache, "load_overload", _load_unless_own)
     _make_symbols_unique()
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(after_in_child=_make_symbols_unique)
@@ -53,11 +51,6 @@ def _replace(owner: type, name: str, replacement: Callable[..., Any]) -> None:
     """Replace a method by a function that gets the original as its first argument."""
     original = getattr(owner, name)
     setattr(owner, name, lambda *given, **named: replacement(original, *given, **named))
-
-
-def _load_unless_own(original: Any, cache: Any, *arguments: Any) -> Any:
-    """Keep the user's `vectorize(cache=True)` and its like from Numba's own key."""
-    return None if is_own_file(cache._py_func.__code__.co_filename) else original(cache, *arguments)
 
 
 def _diagnostics_unless_loaded(original: Any, dispatcher: Any, *given: Any, **named: Any) -> None:
@@ -108,8 +101,8 @@ class MachineCode:
             calls.append((dispatcher, arguments, ConfigStack.top_or_none()))
         usual = dispatcher._cache
         entry = self._entry(dispatcher, arguments, result)
-        if isinstance(usual, NullCache) or is_own_file(function.__code__.co_filename):
-            dispatcher._cache = entry or NullCache()
+        if isinstance(usual, NullCache):
+            dispatcher._cache = entry or usual
         self._open.append(entry.calls if entry else [])
         try:
             compiled = original(dispatcher, signature)

@@ -35,7 +35,7 @@ from numba.core.typing import templates
 
 from ..protocol import is_own_file
 
-PLAIN = (type(None), type(...), bool, float, complex, str, bytes)
+PLAIN = (type(None), type(...), bool, str, bytes)
 MAX_ARRAY_BYTES = 10**6
 """Of a larger array, Numba takes the address, so the machine code cannot be stored."""
 TYPES_WITH_KEYS = (
@@ -121,6 +121,8 @@ class Key:
             return repr(value)
         if kind is int:
             return hex(value)
+        if kind in (float, complex):  # `repr` leaves out the sign of a NaN
+            return [kind.__name__, np.array(value).tobytes().hex()]
         if kind is CPUDispatcher:
             declared = () if value._can_compile else value.nopython_signatures
             signatures = [(each.args, each.return_type) for each in declared]

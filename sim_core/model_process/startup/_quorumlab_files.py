@@ -42,12 +42,14 @@ if TYPE_CHECKING:
     from typing import Any
 
 if TYPE_CHECKING or __package__:
+    from . import _quorumlab_audit as audit
     from . import _quorumlab_beyond as beyond
     from . import _quorumlab_links as links
     from . import _quorumlab_numba as numba_cache
     from . import _quorumlab_use as use
     from . import _quorumlab_writers as writers
 else:  # `sitecustomize` has imported this file, outside any package
+    import _quorumlab_audit as audit
     import _quorumlab_beyond as beyond
     import _quorumlab_links as links
     import _quorumlab_numba as numba_cache
@@ -120,7 +122,7 @@ class Watch:
         self._marks = ""
         """The folder in which runs say which shared files they write."""
         self._compiled = ""
-        self._has_numba_cache = False
+        self._is_numba_cache_disabled = False
 
     @property
     def top(self) -> str:
@@ -134,8 +136,6 @@ class Watch:
             return False
         if self._compiled and path.startswith(self._compiled):
             return False
-        if top and path.startswith(f"{top}{os.sep}{numba_cache.FOLDER}"):
-            return False
         if (
             top
             and path.startswith(top + use.BYTECODE)
@@ -148,7 +148,7 @@ class Watch:
         """Start watching. Python cannot remove an audit hook, so this lasts as long as the process."""
         self._marks = os.path.dirname(os.environ.get(writers.WRITER, ""))
         self._compiled = os.environ.get(COMPILED, "")
-        sys.addaudithook(self._audit)
+        audit.listen(EVENTS, self._audit)
         beyond.VariableWatch(self.note, _is_own).install()
         for name in ("stat", "lstat", "access", "readlink"):
             original = getattr(os, name)
@@ -198,17 +198,15 @@ class Watch:
             self.note(kind, links.lasting_path(os.fsdecode(file), self.top))
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if event not in EVENTS:  # such as each call of `id`
-            return
         if event in beyond.CONNECTS or event in STARTS_A_PROGRAM or event == "subprocess.Popen":
-            self._on_reaching_out(event, arguments, sys._getframe().f_back)
+            self._on_reaching_out(event, arguments, audit.source_of_event())
         if event in use.OPENS_FILES:
             for file, flags in use.files_opened_by(event, arguments):
                 self._on_open(file, flags)
         elif event == "import":
             self._on_import(arguments[0], arguments[1])
         elif event in ("os.listdir", "os.scandir"):
-            self._on_listing(arguments[0] or ".", sys._getframe().f_back)
+            self._on_listing(arguments[0] or ".", audit.source_of_event())
         elif event == "os.rename":
             self._on_rename(arguments[0], arguments[1])
         elif event == "os.symlink":  # a relative target starts at the folder of the link
@@ -222,10 +220,10 @@ class Watch:
             is_watched = use.starts_watched_python(arguments[1], arguments[3])
             self.note(use.CALLS_PYTHON if is_watched else use.UNSEEN, event)
         elif event in STARTS_A_PROGRAM:
-            if use.module_of(sys._getframe().f_back) != "subprocess":  # which has its own event
+            if use.module_of(audit.source_of_event()) != "subprocess":  # which has its own event
                 self.note(use.UNSEEN, event)
         elif event in CALLS_COMPILED_CODE and arguments[0] is not None:
-            self._on_compiled_code(event, arguments[0], sys._getframe().f_back)
+            self._on_compiled_code(event, arguments[0], audit.source_of_event())
 
     def _on_reaching_out(self, event: str, arguments: tuple[Any, ...], frame: Any) -> None:
         if beyond.may_bring_data(arguments[0] if event == beyond.USES_STORE else frame):
@@ -252,13 +250,9 @@ class Watch:
         # A link at the new name is replaced, and not followed.
         self._note_at(os.path.join(links.lasting_path(folder, self.top), name), os.O_WRONLY)
 
-    def _numba_cache_of(self, source: str) -> str:
-        is_private = self.top and self.may_be_of_project(os.path.abspath(source))  # noqa: PTH100
-        return os.path.join(self.top, numba_cache.FOLDER) if is_private else ""
-
     def _on_import(self, module: str, compiled_file: str | None) -> None:
-        if module.startswith("numba.") and not self._has_numba_cache:
-            self._has_numba_cache = numba_cache.redirect_cache(self._numba_cache_of)
+        if module.startswith("numba.") and not self._is_numba_cache_disabled:
+            self._is_numba_cache_disabled = numba_cache.disable_cache(self.may_be_of_project)
         if compiled_file:  # the system loads it, so there is no event `open`
             self._note_access(compiled_file, os.O_RDONLY)
         if use.may_open_files(module, compiled_file):

@@ -15,12 +15,17 @@ def _show_position(stack):  # type: ignore[no-untyped-def]
         sys.stdout.reconfigure(line_buffering=True)  # type: ignore[union-attr]
 
 
+def _share_compiled_code(_):  # type: ignore[no-untyped-def]
+    __import__("quorumlab_worker.compiled").compiled.watch_numba()
+
+
 def _watch_seeds(seeds, send):  # type: ignore[no-untyped-def]
     """Load the package as `__main__.py` does, and leave no module in the way of one of the script's."""
     earlier = set(sys.modules)
     package = sys.modules["quorumlab_worker"] = type(sys)("quorumlab_worker")
     package.__path__ = [os.path.dirname(os.path.dirname(__file__))]
     __import__("quorumlab_worker.command_seeds").command_seeds.watch_from_startup(seeds, send)
+    package.hooks.when_imported("numba", _share_compiled_code)
     home = os.path.dirname(os.path.realpath(sys.argv[0]))
     for name in set(sys.modules) - earlier:
         path = os.path.join(home, name.partition(".")[0])  # noqa: PTH118

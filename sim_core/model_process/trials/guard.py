@@ -12,8 +12,9 @@ from typing import Any
 from ..libraries import copy
 from ..opened import unnoticed
 from ..protocol import Unusable, is_own_file
+from ..startup._quorumlab_audit import listen
 from ..startup._quorumlab_files import COMPILED, STARTS_A_PROGRAM
-from ..startup._quorumlab_use import files_opened_by
+from ..startup._quorumlab_use import OPENS_FILES, files_opened_by
 
 CHANGES = {
     "os.rename": 2, "os.link": 2, "os.remove": 1, "os.rmdir": 1, "os.truncate": 1,
@@ -22,6 +23,10 @@ CHANGES = {
 """Events, and how many of their first arguments are paths."""
 OF_A_NAME = ("os.rename", "os.remove", "os.rmdir")
 """The events that act on a link itself, and not on its target."""
+EVENTS = (
+    *(*OPENS_FILES, *CHANGES, *STARTS_A_PROGRAM),
+    *("os.mkdir", "os.symlink", "_winapi.CreateJunction", "subprocess.Popen"),
+)
 
 
 class Guard:
@@ -92,7 +97,7 @@ def end_protection() -> None:
 def _guard() -> Guard:
     with unnoticed():  # the variables and files that it looks at are no inputs of later runs
         guard = Guard()
-    sys.addaudithook(guard.audit)
+    listen(EVENTS, guard.audit)
     return guard
 
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 import json
 import os
 import signal
-import sys
 from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Any, NoReturn
@@ -19,6 +18,7 @@ from ..forking import exit_code_of, start_fork
 from ..messages import Response
 from ..protocol import Values
 from ..seed_notes import NOTES
+from ..startup._quorumlab_audit import listen
 from ..system.descriptors import is_readable
 
 PROCESSOR_SECONDS = 0.25
@@ -58,7 +58,7 @@ def _try_out(run: Callable[[], Iterator[Response]], pipe: int) -> NoReturn:
     try:
         signal.signal(signal.SIGPROF, report)
         signal.setitimer(signal.ITIMER_PROF, PROCESSOR_SECONDS)
-        sys.addaudithook(lambda event, _: report() if event in LASTING else None)
+        listen(LASTING, report)
         deque(run(), maxlen=0)
     finally:
         report()  # if the model has failed, its runs will say why

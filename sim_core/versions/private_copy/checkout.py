@@ -52,7 +52,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.model_process.startup._quorumlab_numba import FOLDER as NUMBA_CACHE
 from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.system.machine.files import (
     KEEPS_ACCESS_TIMES,
@@ -285,9 +284,8 @@ class Checkout:
         """Remove Numba's machine code, and the bytecode of the `changed` files.
 
         Python trusts bytecode if the source has the same size and second. Machine code can hold values
-        from any file or variable. It is beside its source only if its Python was not watched.
+        from any file or variable. Only a Python that was not watched stores it in the copy.
         """
-        remove(self.top / NUMBA_CACHE)
         for path in changed:
             for cached in (path.parent / BYTECODE).glob(f"{glob.escape(path.stem)}.*.pyc"):
                 cached.unlink()

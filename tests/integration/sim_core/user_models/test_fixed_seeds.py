@@ -164,6 +164,25 @@ def test_late_seed_stops_the_runs_and_is_never_reported():
     assert (single.values("x"), single.warnings) == ([random.Random(42).random()], [])
 
 
+def test_fixed_seed_is_seen_after_many_others_and_all_are_varied():
+    code = """
+        import random
+        def draw(seed):
+            return random.Random(seed).random()
+        def simulate(seed=0):
+            for number in range(1, 1000):
+                last = draw(seed + number)
+            land = draw(42)
+            return {"last": last, "land": land}
+    """
+    write({"m.py": code})
+    assert f"{REFUSAL} m.py:simulate.land," in attempt(*MODEL).err
+    done = ran(*MODEL, "fixed_seeds=vary")
+    assert done.values("land") == [random.Random(varied(42, s)).random() for s in SEEDS[:2]]
+    lasts = [(s + 999) // 2**31 * 2**31 + varied(s + 999, s) for s in SEEDS[:2]]
+    assert done.values("last") == [random.Random(each).random() for each in lasts]
+
+
 def test_points_with_their_own_seeds_share_a_fixed_one():
     write({"m.py": LATE})
     design = (
