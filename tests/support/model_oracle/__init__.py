@@ -9,4 +9,5 @@ Every fourth seed also has a study of `interventions`, every fifth a model with 
 fifth one with `fixed_seeds` in its code, and every fifth one with `views` of arrays. Every seventh has `leftovers`, which must neither reach the next
 run nor be lost by a checkpoint. They get `isolation=reimport`, unless the option `--isolation` gives
 another setting to them and to the stories. Every tenth has `returned_arrays`.
+Models with Numba are drawn only with `--only compiled`.
 """

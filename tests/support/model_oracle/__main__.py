@@ -11,7 +11,8 @@ from functools import partial
 from pathlib import Path
 
 from tests.support.commands.library_caches import install_caches
-from tests.support.model_oracle.stories import PARTS, try_model
+from tests.support.model_oracle.compiled import NUMBAS_KEY
+from tests.support.model_oracle.stories import ON_REQUEST, PARTS, try_model
 from tests.support.model_oracle.through_quorumlab import ISOLATION
 
 MODELS_PER_POOL = 250
@@ -34,9 +35,14 @@ def main():
     parser.add_argument("first_seed", type=int)
     parser.add_argument("--processes", type=int, default=2)
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep failing cases there")
-    parser.add_argument("--only", choices=PARTS, help="leave out the other parts")
+    parser.add_argument("--only", choices=PARTS + ON_REQUEST, help="leave out the other parts")
     parser.add_argument("--isolation", choices=("fork", "reimport", "process"))
+    parser.add_argument(
+        "--numbas-key", action="store_true", help="with --only compiled: use Numba's unsafe key"
+    )
     options = parser.parse_args()
+    if options.numbas_key:
+        os.environ[NUMBAS_KEY] = "1"
     if options.isolation:
         os.environ[ISOLATION] = options.isolation
     seeds = range(options.first_seed, options.first_seed + options.count)

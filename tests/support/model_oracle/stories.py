@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from tests.support.commands.inline import own_environment
 from tests.support.model_oracle import (
+    compiled,
     fixed_seeds,
     guarded,
     interventions,
@@ -43,6 +44,8 @@ PARTS = (
     "arrays",
 )
 """Without the stories, the others are drawn for every seed."""
+ON_REQUEST = ("compiled",)
+"""Parts that take too long to be among the usual ones."""
 MAX_SHOWN = 2
 """Differences that are shown for each rule."""
 
@@ -86,6 +89,8 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
             ):
                 if part in parts and (seed % drawn.ONE_IN == remainder or "stories" not in parts):
                     differences += drawn.differences(seed, folder / part / "project")
+            if "compiled" in parts:
+                differences += compiled.differences(seed, folder / "compiled" / "project")
         except Exception:  # noqa: BLE001 - the other seeds are still to be tried
             differences = [Difference("exception", traceback.format_exc())]
     if not (keep and differences):

@@ -2,13 +2,15 @@
 
 import os
 import stat
+from pathlib import Path
 
 import pytest
 
 from quorumlab.sim_core.system.folders import compiled_code
 from quorumlab.sim_core.system.folders.compiled_code import cache_folder
 from tests.support.commands.inline import call
-from tests.support.commands.projects import ran, write
+from tests.support.commands.projects import command, ran, write
+from tests.support.model_oracle import compiled as oracle
 
 HEAD = """
 import collections, enum, math
@@ -251,6 +253,61 @@ def run(seed=0):
     assert len(compiled_code.entries()) == 3
     assert call("clean", "--yes").code == 0
     assert compiled_code.entries() == []
+
+
+@pytest.mark.nightly
+def test_command_shares_its_code_and_does_not_use_numbas_own_key():
+    code = """
+import sys
+RATE = int(sys.argv[1])
+
+@njit(cache=True)
+def scaled(x):
+    return RATE * x
+
+print("y:", scaled(10))
+print("hits:", scaled.stats.cache_hits.total())
+"""
+    write({"m.py": HEAD + code, "settings.py": ""})
+    done = ran("-m", "--model", "python m.py {rate} {seed}", "parameters.rate=2,3", *IN_TURN)
+    assert (done.values("y"), done.values("hits")[1::2]) == ([20, 20, 30, 30], [1, 1])
+
+
+@pytest.mark.nightly
+def test_run_that_is_killed_while_it_stores_code_leaves_no_entry():
+    code = """
+import os, signal
+
+@njit
+def doubled(x):
+    return 2 * x
+
+def run(is_killed=False, seed=0):
+    if is_killed:
+        os.fsync = lambda file: (os.ftruncate(file, 9), os.kill(os.getpid(), signal.SIGKILL))
+    return {"y": doubled(10), "hits": doubled.stats.cache_hits.total()}
+"""
+    write({"m.py": HEAD + code, "settings.py": ""})
+    assert command("m.py:run", "parameters.is_killed=true").code != 0
+    assert {file.stat().st_size for file in compiled_code.entries()} == {9}
+    done = sweep(code)
+    assert (done.values("y"), done.values("hits")[-1]) == ([20, 20], 1)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("key", ["ours", "numbas"])
+def test_oracle_fails_only_with_numbas_own_key(key, monkeypatch):
+    if key == "numbas":
+        monkeypatch.setenv(oracle.NUMBAS_KEY, "1")
+    kernels = (
+        oracle.Kernel(0, "parameter", "signed NaN", "global", "direct", "njit({})", True, False),
+        oracle.Kernel(1, "module", "array", "global", "callee", "njit({})", False, True),
+    )
+    Path("project").mkdir()
+    monkeypatch.chdir("project")
+    found = list(oracle.judge(oracle.Compiled("function", kernels)))
+    wrong = {difference.detail.partition(" ")[0] for difference in found}
+    assert wrong == ({"y0", "y1"} if key == "numbas" else set())
 
 
 def test_cache_is_in_a_private_folder():
