@@ -2,7 +2,7 @@
 
 A run in a fork must give what the model gives in a new interpreter. But a fork is no full copy of a
 process. It has only the thread that forked, and it shares sockets and file locks with its parent
-and with all other forks. Libraries for GPUs do not survive it at all.
+and with all other forks. The driver of a GPU does not survive it, once it is initialised.
 
 So after the model's import, `obstacle_to_fork` looks for these four things. Its answer goes into
 the description, and if there is an obstacle, quorumlab gives each run a new interpreter
@@ -24,7 +24,6 @@ from __future__ import annotations
 import os
 import signal
 import stat
-import sys
 import warnings
 from collections.abc import Callable
 from contextlib import suppress
@@ -37,6 +36,8 @@ from .system.descriptors import open_descriptors
 from .system.threads import has_proc, n_threads, read_proc
 
 TEST_SECONDS = 60
+GPU_DEVICES = ("/dev/nvidia", "/dev/kfd", "/dev/dri/", "/dev/dxg")
+"""What the drivers of NVIDIA, AMD, Intel and WSL open when they are initialised."""
 
 
 def may_fork() -> bool:
@@ -63,8 +64,8 @@ def obstacle_to_fork(sockets_before: set[str]) -> str | None:
         return "its import locks a file"
     if sockets() - sockets_before:
         return "its import opens a socket"
-    if _has_gpu_library():
-        return "it imports a library for GPUs, which do not survive a fork"
+    if has_proc() and _has_opened_gpu():
+        return "its import uses a GPU, whose driver does not survive a fork"
     if n_threads() > 1:
         with warnings.catch_warnings():  # libraries that are ready for a fork end their threads now
             warnings.simplefilter("ignore", DeprecationWarning)
@@ -121,11 +122,10 @@ def replace_process(command: list[str], n_kept: int) -> NoReturn:
     os.execv(command[0], command)  # noqa: S606
 
 
-def _has_gpu_library() -> bool:
-    """Return whether one is loaded, without asking it for a device: that alone would spoil a fork."""
-    build = getattr(sys.modules.get("torch"), "version", None)
-    is_for_gpus = getattr(build, "cuda", None) or getattr(build, "hip", None)
-    return bool(is_for_gpus) or (has_proc() and "/libcuda.so" in read_proc(Path("/proc/self/maps")))
+def _has_opened_gpu() -> bool:
+    """Return whether a driver is initialised, without asking a library: that alone would initialise it."""
+    links = (Path("/proc/self/fd", number) for number in descriptors(stat.S_ISCHR))
+    return any(str(link.readlink()).startswith(GPU_DEVICES) for link in links)
 
 
 def _holds_lock() -> bool:

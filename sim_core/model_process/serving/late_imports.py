@@ -65,6 +65,8 @@ SETTERS = frozenset(("environ", "environb", "putenv", "unsetenv", "load_dotenv")
 """Names by which code can set an environment variable."""
 PARTS_OF_NUMPY = frozenset(("numpy.fft", "numpy.ma", "numpy.polynomial", "numpy.random"))
 """NumPy 1 imports these at once, NumPy 2 at their first use. They read no variable and add no filter."""
+PARTS_OF_TORCH = frozenset(("torch._dynamo",))
+"""Each optimiser of PyTorch imports this, which takes seconds. It counts as well known."""
 
 USES_WARNINGS = re.compile(rb"catch_warnings|(simplefilter|filterwarnings)\([^)]*error")
 
@@ -129,7 +131,7 @@ class LateImports:
                 self._import(name, self._project)
 
     def _import(self, name: str, project: Project) -> None:
-        is_known = is_well_known(name.partition(".")[0])
+        is_known = name in PARTS_OF_TORCH or is_well_known(name.partition(".")[0])
         if not is_known and (
             project.may_move or not forking.holds_in_fork(lambda: self._is_inert(name))
         ):

@@ -4,6 +4,7 @@ import os
 import socket
 import sys
 from collections import namedtuple
+from pathlib import Path
 from types import SimpleNamespace
 
 import psutil
@@ -69,8 +70,13 @@ def test_copies_of_another_machine_are_left_alone(tmp_path, monkeypatch):
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux forks")
-def test_torch_for_gpus_is_not_forked(monkeypatch):
-    monkeypatch.setattr(f"{obstacle_to_fork.__module__}._holds_lock", lambda: False)
+def test_library_for_gpus_is_forked_until_it_opens_a_device(monkeypatch):
+    forking = obstacle_to_fork.__module__
+    monkeypatch.setattr(f"{forking}._holds_lock", lambda: False)
+    monkeypatch.setattr(f"{forking}.n_threads", lambda: 1)
+    monkeypatch.setattr(f"{forking}.GPU_DEVICES", ("/dev/zero",))
     torch = SimpleNamespace(version=SimpleNamespace(cuda="12.4"))
     monkeypatch.setitem(sys.modules, "torch", torch)
-    assert "GPUs" in obstacle_to_fork(sockets())
+    assert obstacle_to_fork(sockets()) is None
+    with Path("/dev/zero").open("rb"):
+        assert "uses a GPU" in obstacle_to_fork(sockets())
