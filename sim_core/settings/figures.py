@@ -191,8 +191,6 @@ def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
                 STEP if figure.is_over_steps else figure.x,
                 factors,
                 is_log if figure.log else None,
-                figure.where,
-                figure.relative_to,
                 "median" if figure.kind == "box" else figure.estimator or "mean",
                 is_distribution=figure.kind in ("box", "ecdf"),
             )

@@ -206,7 +206,6 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
     yield from sentences.on_fit(first)
     layout = sweep.layout
     if layout.is_grid and not layout.is_complete:
-        yield "Each claim compares only points that differ in that factor alone."
         pairs = zip(layout.factors, layout.blocks, strict=True)
         unknown = [factor.short_name for factor, blocks in pairs if not blocks]
         if unknown:

@@ -172,18 +172,18 @@ class _Viewer:
         """Return a figure's points and their description, or all points if its own have no factor."""
         whole = self._sweep.layout, ""
         try:
-            labels = set(selected(self._settings, drawing.where))
+            labels = set(selected(self._settings, drawing.figure.where))
         except UserError:  # the question is about another slice
             return whole
         points = [point for point in self._points if point.label in labels]
         if not 1 < len(points) < len(self._points):
             return whole
         layout = layout_of(points, is_sampled=self._question.is_sampled, among=self._points)
-        return (layout, in_words(conditions_of(drawing.where))) if layout else whole
+        return (layout, in_words(conditions_of(drawing.figure.where))) if layout else whole
 
     def _column(self, column: Column, drawing: Drawing, layout: Layout) -> Column:
         """Return an outcome at the points of a layout, as a figure's estimates if possible."""
-        if drawing.estimator != "mean" or drawing.relative_to:
+        if drawing.estimator != "mean" or drawing.figure.relative_to:
             column = self._estimates(column, drawing, layout) or _called_a_mean(column)
         labels = {*layout.labels, *layout.controls}
         points = {label: own for label, own in column.points.items() if label in labels}
@@ -199,7 +199,7 @@ class _Viewer:
         if drawing.estimator in ESTIMATES:
             words = f"{ESTIMATES[drawing.estimator]} of {words} over runs"
         controls: Mapping[str, str] = {}
-        if drawing.relative_to:
+        if drawing.figure.relative_to:
             controls, note = self._controls(drawing, layout)
             words = f"{words}, {note}"
             if not controls:

@@ -19,6 +19,8 @@ from quorumlab.sim_core.text.messages import joined
 MAX_LISTED = 4
 MAX_RANGES = 3
 WITHOUT_CHANGE = {Shape.NONE: "is level", Shape.UNCLEAR: "shows no clear trend"}
+RANKS = {False: ("most", "and least"), True: ("by the largest ratio", "and by the smallest")}
+"""By whether the axis is logarithmic."""
 type Place = tuple[Any, ...]
 """The values of the factors that name a curve."""
 
@@ -34,6 +36,7 @@ class CurveWords(NamedTuple):
     is_slight: bool = False
     is_average: bool = False
     """Whether the curves average over a factor that changes their shape."""
+    is_by_ratios: bool = False
 
     def predicate(self, groups: Sequence[CurveGroup]) -> Clauses:
         """Return what all groups of curves do."""
@@ -60,7 +63,7 @@ class CurveWords(NamedTuple):
             return (Clause(f"{verb} {self.where(group.members)} (for {example}, {means})"),)
         if len(group.members) < len(self.places):
             verb += f" {self.where(group.members)}"
-        opening, further = ("most", "and least") if group.is_ranked else ("for example", "and")
+        opening, further = RANKS[self.is_by_ratios] if group.is_ranked else ("for example", "and")
         quoted = [Clause(f"{opening} {self._at(first.where)} ({means})")]
         quoted += [
             Clause(f"{further} {self._at(quote.where)} ({self._means(quote, first)})")

@@ -102,6 +102,7 @@ def _described(view: View, name: str, chart: Chart, axis: int, *, is_full: bool)
         {curve.where for curve in curves},
         is_slight=own.is_small and not partners,
         is_average=bool(hidden_partners),
+        is_by_ratios=response.surface.is_drawn_by_ratios,
     )
     names = [factor.short_name for factor in averaged]
     return Description(words, curves, grouping.groups(curves), is_full, names)

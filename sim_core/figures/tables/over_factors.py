@@ -38,13 +38,11 @@ from quorumlab.sim_core.figures.tables.wording import (
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import Codes
 from quorumlab.sim_core.inference.sweeps.scattered import bins_of
-from quorumlab.sim_core.inference.sweeps.surface import spans_powers_of_ten
+from quorumlab.sim_core.inference.sweeps.surface import CROWDED, spans_powers_of_ten
 from quorumlab.sim_core.results.events import Values
 
 MAX_DOTS = 2_000
 """The maximum number of single runs or points in one chart."""
-CROWDED = 0.02
-"""An axis is logarithmic if most means would lie within this share of a linear one."""
 FEWEST_FOR_A_LINE = 5
 """In a smaller heat map, chance alone often gives one border."""
 MISSING = "×: values are missing"

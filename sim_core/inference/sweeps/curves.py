@@ -66,7 +66,7 @@ class Curve:
     @cached_property
     def heights(self) -> Values:
         """The means on the scale of the figure."""
-        return np.log(self.values) if self.surface.is_by_ratios else self.values
+        return np.log(self.values) if self.surface.is_drawn_by_ratios else self.values
 
     @property
     def change(self) -> float:
@@ -88,7 +88,7 @@ class Curve:
 
     @cached_property
     def _judged(self) -> Estimates:
-        return logarithms(self._means) if self.surface.is_by_ratios else self._means
+        return logarithms(self._means) if self.surface.is_drawn_by_ratios else self._means
 
     def p_of_change(self) -> float:
         """Return the p-value of the test that all means are equal."""
@@ -104,7 +104,7 @@ class Curve:
         is_ragged = np.count_nonzero(np.diff(np.diff(self.values) > 0)) > 1
         if self.surface.is_untested and is_ragged and self.setback(direction) < LARGE_SETBACK:
             return direction  # without a test, each ripple would count as a turn
-        shape = shape_of(self._judged, alpha, are_logarithms=self.surface.is_by_ratios)
+        shape = shape_of(self._judged, alpha, are_logarithms=self.surface.is_drawn_by_ratios)
         if shape in TURNS:
             return shape if 0 < self.turn(shape) < len(self.codes) - 1 else Shape.DIFFERS
         return shape if self.setback(shape) < LARGE_SETBACK else Shape.DIFFERS

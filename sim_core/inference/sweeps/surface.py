@@ -21,6 +21,8 @@ POWERS_OF_TEN = 100.0, 1e12
 
 Above the range, the small means are a solver's approximation of 0.
 """
+CROWDED = 0.02
+"""An axis is logarithmic if most means would lie within this share of a linear one."""
 APART = 10.0
 """To be judged by ratios, all runs of some point must also be this many times those of another."""
 
@@ -75,6 +77,12 @@ class Surface:
     """Whether each point has one run. The means are then taken as they are, without noise."""
     margin_at: Callable[[float], float]
     """Returns the margin of equivalence around a mean. Both are divided by `scale`."""
+
+    @cached_property
+    def is_drawn_by_ratios(self) -> bool:
+        """Whether a figure of the means has a logarithmic axis."""
+        is_crowded = np.median(self.means.values) < CROWDED * self.means.values.max()
+        return self.has_log_axis or bool(self.is_by_ratios and is_crowded)
 
     @cached_property
     def judged(self) -> Estimates:

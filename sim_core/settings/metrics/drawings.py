@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.settings.figures import Figure
@@ -19,8 +18,6 @@ class Drawing(NamedTuple):
     """The names in `x`, `color` and `facet`, in that order. They need not all be factors."""
     is_log: bool | None
     """Whether the result's axis is logarithmic, or None if the figure does not say."""
-    where: Mapping[str, Any]
-    relative_to: Mapping[str, Any]
     estimator: str
     """What is computed over the runs of a point. A box counts as `median`."""
     is_distribution: bool
@@ -28,4 +25,4 @@ class Drawing(NamedTuple):
     @property
     def shows_means(self) -> bool:
         """Whether the figure has the means themselves."""
-        return self.estimator == "mean" and not self.relative_to
+        return self.estimator == "mean" and not self.figure.relative_to

@@ -36,7 +36,7 @@ def test_same_ratio_at_every_point_is_certain_beside_much_larger_means(figure):
 def test_curves_that_are_parallel_on_a_logarithmic_axis_do_not_interact(sd):
     runs = slower_layout(sd, 10)
     assert "most where rate is 0.02" in sentence(runs, x="rate", color="layout", log="x")
-    assert "most" not in sentence(runs, x="rate", color="layout", log="y")
+    assert "largest" not in sentence(runs, x="rate", color="layout", log="y")
 
 
 def test_logarithmic_axis_compares_changes_by_their_ratio():
@@ -44,7 +44,13 @@ def test_logarithmic_axis_compares_changes_by_their_ratio():
     runs = runs_of(lambda _, a, size: means[size][a], grid(a=range(3), size=means))
     linear, logarithmic = (sentence(runs, x="a", color="size", log=log) for log in "xy")
     assert "most where size is large (from 50 at a 0 " in linear
-    assert "most where size is small (from 1 at a 0 " in logarithmic
+    assert "by the largest ratio where size is small (from 1 at a 0 " in logarithmic
+
+
+def test_changes_on_a_linear_axis_are_compared_by_their_size():
+    means = {"slow": [0.5, 0.2, 0.002], "fast": [1, 0.8, 0.1]}
+    runs = runs_of(lambda _, a, pace: means[pace][a], grid(a=range(3), pace=means))
+    assert "falls with a, most where pace is fast" in sentence(runs, x="a", color="pace")
 
 
 def test_mean_of_zero_has_no_ratio():
