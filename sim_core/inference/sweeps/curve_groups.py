@@ -169,6 +169,7 @@ class Grouping(NamedTuple):
             is_ranked = sum(changes[flattest]) < WEAKER * (
                 changes[steepest][0] - changes[steepest][1]
             )
+            is_ranked &= np.array_equal(steepest.codes, flattest.codes)
             quoted = [steepest, flattest] if is_ranked else [curves[0], curves[-1]]
             if self.positions is None or len(curves) < n_all:
                 quoted = quoted[:1]

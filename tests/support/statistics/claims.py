@@ -259,7 +259,7 @@ def _claims_of(description, group, truths, tables):
     if factor.is_number:
         lines = {where: line.sort_index() for where, line in lines.items()}
     if group.is_average:
-        lines = dict.fromkeys(lines, sum(lines.values()) / len(lines))
+        lines = dict.fromkeys(lines, _mean_line(list(lines.values())))
     sign = -1 if group.shape in ("falls", "dips") else 1
     signed = [sign * line.to_numpy() for line in lines.values()]
     if group.shape in ("rises", "falls"):
@@ -285,6 +285,13 @@ def _claims_of(description, group, truths, tables):
         if group.shape in ("rises", "falls") and table is not None:
             for around in zip(levels, levels[1:], levels[2:], strict=False):
                 yield "bend", _is_bent(line, around, table)
+
+
+def _mean_line(lines):
+    """Return the mean of some lines. If they have different values, only their ends are averaged."""
+    if all(line.index.equals(lines[0].index) for line in lines):
+        return sum(lines) / len(lines)
+    return pd.Series(np.mean([line.iloc[[0, -1]].to_numpy() for line in lines], axis=0))
 
 
 def _rises(line, largest_setback):
