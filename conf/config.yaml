@@ -19,6 +19,7 @@ experiment:
   seed: 1
   replicates: null # null: 30, or one run if the model draws no random numbers
   seeds: null # [3, 17, 42]: your own model gets exactly these seeds, one per replicate
+  trials: null # 5000: each run calls your own function so many times, each with another seed
   question: null # the study's question in your own words, as the heading of its answer
   labels: null # a pattern for the labels of the points that a part sweeps, such as "{part}-{rate}"
   until: null # stopping rule that adds replicates as needed, see docs/guides/answers.md

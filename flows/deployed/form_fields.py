@@ -11,16 +11,17 @@ from __future__ import annotations
 import inspect
 import keyword
 from collections.abc import Callable, Container, Iterable, Mapping
-from typing import Any, NamedTuple
+from typing import Annotated, Any, NamedTuple
 
 from prefect import Flow, flow
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 from quorumlab.flows.config.parse.names import as_name
 from quorumlab.flows.deployed.experiment_steps import deployed, run_from_form
 from quorumlab.flows.deployed.field_types import NameOrEmpty
 from quorumlab.flows.deployed.registered import TABLES
 from quorumlab.sim_core.errors import as_sentence
+from quorumlab.sim_core.settings.experiment import MAX_TRIALS
 from quorumlab.sim_core.text.escaping import for_markdown
 
 RESERVED = {
@@ -96,6 +97,13 @@ def field_name(key: str, taken: Container[str]) -> str:
 def as_help(description: str | None) -> str:
     """Return a description from a docstring as the help of a field."""
     return as_sentence(for_markdown(description)) if description else ""
+
+
+def trials_field(default: int | None) -> FormField:
+    """Return the field of `experiment.trials`."""
+    kind = Annotated[int, Field(ge=1, le=MAX_TRIALS)] | None
+    text = "Calls of the function in each run, if a call is very short. Empty: one call."
+    return FormField("experiment.trials", kind, default, text)
 
 
 def with_settings(

@@ -45,6 +45,7 @@ from quorumlab.flows.deployed.form_fields import (
     as_help,
     field_name,
     flow_with_fields,
+    trials_field,
     with_settings,
 )
 from quorumlab.flows.deployed.registered import (
@@ -114,6 +115,8 @@ def _fields(model: Registration) -> dict[str, FormField]:
         FormField("experiment.seeds", Seeds, list(section.seeds or ()), SEEDS_HELP),
         NAME_FIELD,
     ]
+    if getattr(getattr(model.config, "binding", None), "kind", None) == "function":
+        general.insert(1, trials_field(section.trials))
     metrics = list(model.config.comparison.metrics)
     general.append(FormField("comparison.metrics", Metrics, metrics, METRICS_HELP))
     if model.tables:

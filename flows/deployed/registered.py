@@ -62,6 +62,7 @@ FROM_FORMS = {
     "extendable",
     "seeding",
     "seed_is_given",
+    "trials_per_run",
     "binding",
     "workspace",
 }

@@ -41,6 +41,7 @@ from quorumlab.flows.deployed.form_fields import (
     as_help,
     field_name,
     flow_with_fields,
+    trials_field,
     with_settings,
 )
 from quorumlab.flows.deployed.registered import (
@@ -143,6 +144,8 @@ def _replicates(config: ExperimentConfig) -> Iterator[FormField]:
     if not (section.seeds or config.calibrate.factors):
         kind = Annotated[int, Field(ge=1, le=max(section.replicates, MAX_REPLICATES))]
         yield FormField("experiment.replicates", kind, section.replicates, "Runs per point.")
+    if section.trials is not None:
+        yield trials_field(section.trials)
 
 
 @dataclass(frozen=True)

@@ -75,6 +75,7 @@ def run(
     after_end: str | Mapping[str, str] | None = None,
     within: str | Sequence[str] | None = None,
     replicates: int | None = None,
+    trials: int | None = None,
     steps: int | None = None,
     name: str | None = None,
     workspace: Path | str | None = None,
@@ -119,6 +120,8 @@ def run(
             `["rule", "load"]`. They become factors, and each row counts as a point.
         replicates: The number of runs of each point, each with a different seed. The default is 30,
             or one run if the model draws no random numbers.
+        trials: The number of times that each run calls a function, each time with another seed. Use
+            it if a call is very short. `Results.table("trials")` has a row for each call.
         steps: The number of steps of each run, for a model that advances in steps.
         name: The name of the experiment, by which `load` finds it later. By default, quorumlab
             generates a name from the settings.
@@ -156,7 +159,7 @@ def run(
         >>> results.means["tills"].tolist()
         [1, 2, 3]
     """
-    settings = {"replicates": replicates, "steps": steps, "name": name}
+    settings = {"replicates": replicates, "trials": trials, "steps": steps, "name": name}
     overrides = (
         *overrides,
         *outcome_overrides(outcomes),

@@ -37,6 +37,8 @@ def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
                 ", and replicates with the same number shared their seed (common random numbers)"
             )
         yield f"{text}. Their seeds were derived from the seed {config.experiment.seed}{shared}."
+    if trials := config.experiment.trials:
+        yield f"Each replicate's result was the mean of {trials:,} trials with distinct seeds."
     if config.row_columns:
         columns = joined(config.row_columns)
         yield f"Each run gave results for several values of {columns}, which were compared in pairs."

@@ -26,6 +26,7 @@ class Details(TypedDict, total=False):
     categories: dict[str, str]  # the strings and enums that it ended with; see `results.categories`
     states: dict[str, list[str]]  # of each counted variable of agents; see `results.state_counts`
     counters: dict[str, Any]  # the dictionaries whose missing keys are zeros; see there too
+    trials: dict[str, Any]  # their number `n`, and their `numbers`, `events` and `labels` by column
     infinite: dict[str, int]  # the sign of each infinite metric, which JSON cannot hold
     last_collected: dict[str, float]  # as last collected, if the metrics were read steps later
     warnings: list[Any]  # sentences, or the JSON of a `Doubt`

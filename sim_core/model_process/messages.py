@@ -68,6 +68,7 @@ class Request(TypedDict, total=False):
     is_seed_given: bool  # by `experiment.seeds`
     handed_seeds: list[int]  # for these two, see `seed_calls`
     kept_seeds: list[str] | None
+    trials: Values  # of `experiment.trials`, see `user_models.request`
     # Checkpoints
     saves: bool
     checkpoint_every: int | None
@@ -125,6 +126,7 @@ class Response(TypedDict, total=False):
     shapes: Values  # empty lists and the like, see `Report._shapes`
     arrays: Values  # the `file` and `shape` of each; for these two, see `reading.kept_data`
     data_bytes: dict[str, int]
+    trials: Values  # see `Details`
     mesa_seed: int | None
     draws_nothing: bool  # also in a checkpoint; see `draws`
     own_seeds: Values  # see `seed_notes`

@@ -32,7 +32,7 @@ import re
 import sys
 from _thread import get_ident
 from collections import deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from types import FrameType
 from typing import Any
 
@@ -189,6 +189,12 @@ class SeedCalls:
         }
         stand_in = recognising(original)(original.__name__, (original,), members)
         return stand_in
+
+    def start_trial(self, seeds: Sequence[int]) -> None:
+        """Begin one of `experiment.trials`. Its first seed takes the place of the run's."""
+        self.n_unseeded = {}
+        self._seed = seeds[0]
+        self._handed = seeds
 
     def choose(self, name: str, given: Any, spawn_key: Any = None) -> Any:
         """Return the seed for a call of the function `name`, which is under way."""

@@ -44,6 +44,7 @@ NO_RAY_CLIENT = (
     "with `ray start --address=HEAD:6379 --num-cpus=0`, and give the address as HEAD:6379"
 )
 ProfileKind = Literal["off", "time", "memory", "growth"]
+MAX_TRIALS = 1_000_000
 REPLICATES = 30
 """The default where points are compared or drawn. Fewer runs often miss an event in one run of ten."""
 
@@ -133,6 +134,9 @@ class ExperimentSection(Frozen):
     seeds: Added[Seeds] = None
     """The seeds that your own model gets unchanged, one for each replicate, such as `[3,17,42]`.
     Their number sets `replicates`. With null, quorumlab derives the seeds from `seed`."""
+    trials: Added[int | None] = Field(None, ge=1, le=MAX_TRIALS, exclude_if=operator.not_)
+    """The number of times that each run calls your function, each time with another seed. Use it if a
+    call takes less than about 10 ms. Outcomes are computed for each trial, and averaged within the run."""
     until: UntilConfig | None = None
     """A stopping rule, by which quorumlab adds replicates as needed. With null, each point gets
     exactly `replicates` runs."""
@@ -447,6 +451,27 @@ class ExperimentConfig(ModelSettings):
     within: Within = Field((), exclude_if=operator.not_)
     """The columns that identify a row of the table that a run returns, such as `[rule, load]`. They
     become factors, each row counts as a point, and the rows of one run are paired."""
+
+    @model_validator(mode="after")
+    def _check_trials(self) -> Self:
+        if self.experiment.trials is None:
+            return self
+        if "trials_per_run" not in self.settings.model_fields:
+            raise ValueError(
+                "experiment.trials needs a function of your own, as in --model FILE.py:NAME. "
+                "For this model, raise experiment.replicates instead"
+            )
+        if self.experiment.seeds:
+            raise ValueError(
+                "experiment.seeds has a seed for each run, but with experiment.trials each trial gets "
+                "its own. Remove one of them"
+            )
+        if self.row_columns:
+            raise ValueError(
+                "within needs a returned table, but with experiment.trials a function returns "
+                "scalars. Remove one of them"
+            )
+        return self
 
     @property
     def row_columns(self) -> tuple[str, ...]:

@@ -25,7 +25,7 @@ from quorumlab.sim_core.model_interface.warm_ups import APPLY, APPLY_KEY
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.points.options import OPTION
-from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.experiment import ExperimentSection, validated
 from quorumlab.sim_core.text.scalars import Expected
 from quorumlab.sim_core.user_models.binding.detect import (
     default_parameters,
@@ -33,6 +33,7 @@ from quorumlab.sim_core.user_models.binding.detect import (
     with_binding,
 )
 from quorumlab.sim_core.user_models.binding.hydra_app import check_composition, defaults_of_app
+from quorumlab.sim_core.user_models.binding.many_trials import check_trials
 from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
 from quorumlab.sim_core.user_models.binding.trials.first_steps import is_last_word
 from quorumlab.sim_core.user_models.binding.trials.intervention import (
@@ -119,6 +120,9 @@ class ExternalBinder(Binder):
                 "model=external needs a model. Pass --model FILE.py:NAME", subjects=("model",)
             )
         values = values | {"seed_is_given": values.get("experiment", {}).get("seeds") is not None}
+        values.pop("trials_per_run", None)
+        if (n_trials := values.get("experiment", {}).get("trials")) is not None:
+            values["trials_per_run"] = validated(ExperimentSection, {"trials": n_trials}).trials
         self.include(varied_functions(values))
         values = self._with_tied_steps(with_relative_reporters(values))
         section = completed_section(values)
@@ -151,6 +155,7 @@ class ExternalBinder(Binder):
         loaded = loaded_model_of(given)
         has_steps = values["simulation"]["steps"] not in (None, OPEN)
         found = detected(given, loaded, has_steps=has_steps, experiment=values, trials=self._trials)
+        check_trials(found, loaded)
         expect_stepped(found, loaded)
         return values | {
             **_findings(found, values),

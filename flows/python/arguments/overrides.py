@@ -38,6 +38,7 @@ from quorumlab.sim_core.user_models.settings.external import ExternalExperiment
 SWEEP_FLAGS = ("-m", "--multirun")
 KEYS = {
     "replicates": "experiment.replicates",
+    "trials": "experiment.trials",
     "steps": "simulation.steps",
     "name": "experiment.name",
 }

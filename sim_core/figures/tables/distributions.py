@@ -17,7 +17,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.axes import Axis
 from quorumlab.sim_core.figures.tables.finite import is_infinite
 from quorumlab.sim_core.figures.tables.marks import ZERO_CONTROL, Subject, runs_per_point
-from quorumlab.sim_core.figures.tables.observations import SIMULATED, observations_of
+from quorumlab.sim_core.figures.tables.observations import SIMULATED, has_items, observations_of
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.figures.tables.wording import values_axis
 from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
@@ -124,7 +124,11 @@ def cumulative(subject: Subject) -> FigureTable:
 
 
 def _noun(subject: Subject) -> str:
-    return OBSERVATIONS if any(lists_in(entry.name) for entry in subject.entries) else "runs"
+    return (
+        OBSERVATIONS
+        if any(has_items(entry.name, subject.source) for entry in subject.entries)
+        else "runs"
+    )
 
 
 def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:

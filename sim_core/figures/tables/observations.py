@@ -1,11 +1,14 @@
 """The observations of a distribution: one value of each run, or with `each(waits)` all items of a list.
 
+With `experiment.trials`, they are the values of the trials.
+
 A list can also be a course in time, whose name stands for its last value elsewhere. Only the study knows
 which it is, so a distribution of a bare list is refused.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 
 import numpy as np
@@ -19,11 +22,15 @@ from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
+from quorumlab.sim_core.results.tables.trial_values import trial_values
+from quorumlab.sim_core.results.trials import TrialNames, have_trials, leaves_of
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in, operands_in
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
 
 SIMULATED = "simulated"
+MAX_TRIALS = 1_000_000
+"""A distribution pools no more. The first trials of each run are a random sample of all."""
 
 
 def expect_no_bare_list(name: str, source: Source) -> None:
@@ -48,6 +55,11 @@ def expect_no_bare_list(name: str, source: Source) -> None:
             )
 
 
+def has_items(name: str, source: Source) -> bool:
+    """Return whether a run gives many observations of an entry: the items of a list, or its trials."""
+    return bool(lists_in(name) or TrialNames(source.finished).expanded(name))
+
+
 def observations_of(name: str, source: Source, labels: set[str]) -> pd.DataFrame:
     """Return `label`, `run` and `value` of an entry's observations at some points.
 
@@ -57,9 +69,9 @@ def observations_of(name: str, source: Source, labels: set[str]) -> pd.DataFrame
     Raises:
         UserError: An operand is unknown, or the lists in a formula differ in length.
     """
-    if lists_in(name):
+    if has_items(name, source):
         runs = source.finished.of_points(labels)
-        items = list(_items(name, runs, source))
+        items = list((_trials if have_trials(runs).any() else _items)(name, runs, source))
         places = np.repeat(np.arange(len(runs)), np.array(list(map(len, items)), dtype=np.intp))
         observed = pd.DataFrame(
             {"label": runs.label[places], "run": places, "value": np.concatenate([[], *items])}
@@ -72,6 +84,19 @@ def observations_of(name: str, source: Source, labels: set[str]) -> pd.DataFrame
     if source.finished.are_rows:
         observed[SIMULATED] = runs.number[observed["run"]]
     return observed
+
+
+def _trials(name: str, runs: Runs, source: Source) -> Iterator[Values]:
+    """Yield the values of each run's trials, up to `MAX_TRIALS` in all."""
+    names = TrialNames(runs)
+    expansion = names.expanded(name)
+    if expansion is None or not have_trials(runs).all():
+        raise UserError(f"y: not all runs have trials with {name}. Name a result that they return")
+    assert source.ledger is not None
+    of_runs = [leaf for leaf in leaves_of(expansion) if not names.is_of_trials(leaf)]
+    runs = with_values(runs, of_runs, source.ledger)
+    for _, values in trial_values(source.ledger.workspace, runs, {name: expansion}, names):
+        yield values[name][: math.ceil(MAX_TRIALS / len(runs))].copy()
 
 
 def _items(name: str, runs: Runs, source: Source) -> Iterator[Values]:

@@ -22,6 +22,7 @@ from quorumlab.sim_core.results.outcomes.formulas import (
 from quorumlab.sim_core.results.records.categories import category_names, shares_of_category
 from quorumlab.sim_core.results.records.state_counts import count_names
 from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.runs.points.derived import overlap
 from quorumlab.sim_core.settings.metrics.arithmetic import (
     Formula,
@@ -44,7 +45,7 @@ def entries_of(name: str, runs: Runs) -> list[Entry]:
         counts = count_names(runs)
         names = [
             metric for metric in runs.names if metric in counts and metric.startswith(f"{name}.")
-        ]
+        ] or TrialNames(runs).shares_of(name)
     return [Entry(metric, metric[len(name) + 1 :]) for metric in names] or [Entry(name, name)]
 
 

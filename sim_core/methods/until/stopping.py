@@ -27,9 +27,10 @@ import numpy as np
 from quorumlab.sim_core.inference.selection import Race, Selection, race_of, select_best
 from quorumlab.sim_core.methods.history import of_each_point
 from quorumlab.sim_core.results.events import ROUNDING, are_many
-from quorumlab.sim_core.results.means.intervals import Interval, interval
+from quorumlab.sim_core.results.means.intervals import Interval, interval, over_trials
 from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.runs import Runs, optional
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.settings.design import UntilConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
 
@@ -72,6 +73,8 @@ def stop_of(runs: Runs, until: UntilConfig) -> Stop:
     for name in directed(until.metrics):
         values = optional(np.where(ended.is_finished, ended.values(name), np.nan))
         intervals[name] = interval(values if has_mean(values, name, runs.meanings) else [])
+    trials = TrialNames(ended)
+    intervals = {name: over_trials(each, ended, name, trials) for name, each in intervals.items()}
     return Stop(
         replicates=len(ended.finished),
         reached=all(is_narrow(found, until) for found in intervals.values()),

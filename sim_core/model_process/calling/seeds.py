@@ -34,7 +34,7 @@ import json
 import os
 import random
 import sys
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from .. import opened
@@ -94,6 +94,7 @@ class Seeds:
         self.of_mesa: int | None = None
         """The seed for the run's first Mesa model, if any of its Mesa models had none."""
         self._is_given = False
+        self._of_trial: int | None = None
         self.calls = seed_calls()
         self.calls.note = NOTES.note
         NOTES.of_started_pythons = opened.sent_seeds
@@ -119,11 +120,24 @@ class Seeds:
         self._shared_states = {}
         self._mesa_random = None
         self._is_given = request.get("is_seed_given", False)
+        self._of_trial = None
         NOTES.start()
         seeds = self._seed, request.get("handed_seeds", ()), request.get("kept_seeds")
         self.calls.start(*seeds)
         os.putenv(SEEDS, json.dumps(seeds))  # not in `os.environ`, which belongs to the model
         self._seed_globals()
+
+    def start_trial(self, seeds: Sequence[int], request: Request) -> None:
+        """Begin one of `experiment.trials`. The `PLAIN` generators get its seed if no parameter does.
+
+        Seeding one takes as long as a tiny trial, so all others go on from trial to trial.
+        """
+        self.calls.start_trial(seeds)
+        if not request["is_seed_passed"]:
+            self._of_trial = seeds[0]
+            for name in PLAIN:
+                if name in self._states:
+                    self._seed_global(name)
 
     def forget_unloaded(self) -> None:
         """Forget the generators of libraries that the next run imports again."""
@@ -181,6 +195,8 @@ class Seeds:
             self._states[name] = state_of(name)
 
     def _seed_of(self, name: str) -> int:
+        if self._of_trial is not None and name in PLAIN:
+            return self._of_trial
         is_plain = self._holder == "globals" and name in PLAIN
         if is_plain or self._is_shared:
             return self._seed

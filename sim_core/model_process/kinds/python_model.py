@@ -13,7 +13,8 @@ as a generator or an open file: every run would start with the same draws.
 3. `_run` gets the results. For a model with `step()`, the loop is `run_steps` in
    `checkpoints/snapshots.py`, also if the run takes no checkpoints. For a call,
    `reading/returned.py` looks into the returned value. A result file or printed text may add to
-   either, and so may the user's reporters (`calling/reporters.py`).
+   either, and so may the user's reporters (`calling/reporters.py`). With `experiment.trials`,
+   `trial_loop.py` calls and reads the function instead.
 
 For example, `--model town.py:Town` with `seed` and `n` in the constructor comes down to:
 
@@ -335,6 +336,15 @@ class PythonModel:
         printed_from = os.fstat(PRINTED).st_size
         file = ResultFile.of(collect)
         end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
+        if "trials" in request:
+            from .trial_loop import run_trials  # other runs start sooner without it
+
+            yield {
+                **run_trials(adapter, request, self.seeds),
+                **end,
+                **reassigned_constants(request),
+            }
+            return
         started, reporters = self._start(adapter, given, request)
         has_reported = False
         if isinstance(started, Stepper):
@@ -451,7 +461,10 @@ class PythonModel:
 
         factories = [adapter.factory, *([adapter.function] if isinstance(adapter, Method) else [])]
         speller = Speller(sys.modules[self.module_name], factories, request["taken"])
-        given = with_seeds(request["parameters"], request["seeds"], speller.make)
+        seeds: Values = dict(request["seeds"])
+        for path, place in request.get("trials", {}).get("places", {}).items():
+            seeds[path] = seeds[path][0], Code(f"seeds[{place}]")
+        given = with_seeds(request["parameters"], seeds, speller.make)
         code = Values()
         if isinstance(adapter, HydraApp):
             code = {

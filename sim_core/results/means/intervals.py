@@ -16,6 +16,7 @@ from quorumlab.sim_core.results.means.survivors import ended_values, has_mean
 from quorumlab.sim_core.results.records.categories import category_names
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.formatting import (
     LARGEST_PLAIN,
@@ -182,6 +183,7 @@ def is_binary_metric(runs: Runs, name: str) -> bool:
     peaks = (courses[name].peak for courses in runs.courses if name in courses)
     return (
         meaning.is_share
+        or TrialNames(runs).expanded(name) is not None
         or _is_of_category(runs, name)
         or len(distinct) != 1
         or (are_events(peaks) and not replicates_differ(runs))
@@ -203,6 +205,7 @@ def point_intervals(
     has_draws = bool(runs) and all(runs.drawn)
     names = runs.names if names is None else names
     runs = per_draw(runs)
+    trials = TrialNames(runs)
     points: dict[str, dict[str, Interval]] = {label: {} for label in labels}
     for name in names:
         measured_runs = per_measurement(runs, name)
@@ -214,7 +217,15 @@ def point_intervals(
             point[name] = estimate(values, is_binary=is_binary)
             if point[name].n < len(values) and not has_mean(values, name, meanings):
                 point[name] = Interval(point[name].n, None, None, None, None)
+            elif trials.expanded(name) and label in runs.by_point:
+                point[name] = over_trials(point[name], runs.by_point[label], name, trials)
     return list(points.values())
+
+
+def over_trials(found: Interval, point: Runs, name: str, trials: TrialNames) -> Interval:
+    """Return the interval of a point's runs, or the exact one if the name is an event of their trials."""
+    ends = None if found.mean is None else trials.exact_ends(point.finished, name, 1 - CONFIDENCE)
+    return found if ends is None else replace(found, ci_low=ends[0], ci_high=ends[1])
 
 
 def central_range(values: Values, alpha: float = 0.05) -> tuple[float, float]:

@@ -63,10 +63,12 @@ import numpy as np
 
 from quorumlab.sim_core.results.events import Values, are_events
 from quorumlab.sim_core.results.outcomes.named import outcomes_of_settings
+from quorumlab.sim_core.results.outcomes.of_trials import trial_outcomes
 from quorumlab.sim_core.results.outcomes.proposals import Proposal, Proposer
 from quorumlab.sim_core.results.records.categories import codes, share_outcomes
 from quorumlab.sim_core.results.records.state_counts import summaries_of_codes
 from quorumlab.sim_core.results.runs import Flags, Runs, optional
+from quorumlab.sim_core.results.trials import have_trials
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
@@ -112,6 +114,11 @@ def with_outcomes(
     finished = runs.finished
     if meanings.defined:
         return with_chosen(runs, outcomes=_given(runs))
+    if have_trials(finished).any():
+        chosen = {each.name: each for each in (*kept, *trial_outcomes(finished))}
+        added = evaluate([name for name in chosen if name not in known])
+        present = tuple(each for each in chosen.values() if each.name in (*known, *added))
+        return with_chosen(runs.with_metrics(added), outcomes=present, added=tuple(added))
     metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
     metrics = [
         name if meanings.is_asked_for(name) else meanings.series_of(name) for name in metrics

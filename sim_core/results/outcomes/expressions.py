@@ -30,6 +30,7 @@ from quorumlab.sim_core.results.series.stored_series import (
     stored_series,
 )
 from quorumlab.sim_core.results.tables.containers import check_labels, may_be_of_tables
+from quorumlab.sim_core.results.trials import TrialNames, have_trials, leaves_of
 from quorumlab.sim_core.runs.files.small_files import many_reads
 from quorumlab.sim_core.runs.records.stored import descriptions, is_in_empty, list_groups
 from quorumlab.sim_core.runs.steps.series import Series
@@ -61,6 +62,13 @@ def with_expressions(ledger: Ledger, runs: Runs, names: Iterable[str]) -> Runs:
         ConfigurationError: A name in a formula is ambiguous; see `formulas.setting_values`.
     """
     wanted = list(directed(names))
+    of_trials = have_trials(runs) if wanted else np.zeros(0, dtype=bool)
+    if of_trials.any() and (runs.has_result & ~of_trials).any():  # several experiments
+        parts = [np.flatnonzero(of_trials), np.flatnonzero(~of_trials)]
+        evaluated = Runs.joined([with_expressions(ledger, runs[rows], wanted) for rows in parts])
+        return evaluated[np.argsort(np.concatenate(parts))]
+    if of_trials.any():
+        runs = _with_trial_means(ledger, runs, wanted)
     # Without steps, `length>5` is a formula of the parameter, and no threshold on the steps.
     is_parameter = bool(wanted) and is_length_a_parameter(runs)
     plain = [name for name in wanted if name == LENGTH or not (is_parameter and uses_length(name))]
@@ -81,6 +89,29 @@ def with_expressions(ledger: Ledger, runs: Runs, names: Iterable[str]) -> Runs:
     return with_formulas(with_operands, formulas) if formulas else runs
 
 
+def _with_trial_means(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -> Runs:
+    """Return the runs with the mean of each name that has a value for each trial (`results/trials.py`)."""
+    names = TrialNames(runs)
+    expansions = {
+        name: found for name in wanted if not runs.has(name) and (found := names.expanded(name))
+    }
+    if not expansions:
+        return runs
+    from quorumlab.sim_core.results.tables.trial_values import with_trial_means  # imports pandas
+
+    of_runs = {
+        name: [leaf for leaf in leaves_of(expansion) if not names.is_of_trials(leaf)]
+        for name, expansion in expansions.items()
+    }
+    runs = _with_plain_expressions(ledger, runs, list(chain.from_iterable(of_runs.values())))
+    known = {
+        name: expansions[name]
+        for name, leaves in of_runs.items()
+        if all(runs.has(leaf) or is_numeric_setting(runs, leaf) for leaf in leaves)
+    }
+    return with_trial_means(ledger.workspace, runs, known, names) if known else runs
+
+
 def _with_plain_expressions(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -> Runs:
     reported = runs.names if wanted else []
     wanted = [name for name in wanted if name not in reported]
@@ -95,7 +126,8 @@ def _with_plain_expressions(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -
         others = [thresholds[text].metric if text in thresholds else text for text in wanted]
         return _with_thresholds(with_expressions(ledger, runs, others), thresholds)
     ended = runs[runs.has_result]
-    stored = stored_series(ledger, ended, with_columns=True)
+    # The only value of such a series is the mean of the trials, so `max(x)` must read their table.
+    stored = {} if have_trials(ended).any() else stored_series(ledger, ended, with_columns=True)
     asked = {text: each.series for text in wanted if (each := parse_expression(text, stored))}
     empty = {name for name in asked.values() if name not in stored and _is_empty(ended, name)}
     unseen_keys = sorted(empty.difference(*ended.detail("empty", ())))

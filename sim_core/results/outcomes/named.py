@@ -47,6 +47,7 @@ from quorumlab.sim_core.results.records.categories import category_names
 from quorumlab.sim_core.results.records.state_counts import unseen_counts, with_all_states
 from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.results.tables.containers import may_need_larger_runs
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.runs.points.derived import ABSENT
 from quorumlab.sim_core.settings.metrics.arithmetic import Formula, parse_formula
 from quorumlab.sim_core.settings.metrics.expressions import (
@@ -84,6 +85,7 @@ def with_named_outcomes(ledger: Ledger, runs: Runs, definitions: Mapping[str, De
         Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (name,)) for name in unseen
     ]
     n_runs = runs.has_result.sum()
+    trial_names = TrialNames(runs)
     outcomes = {}
     for name, formula in formulas.items():
         of_outcomes = [
@@ -91,7 +93,12 @@ def with_named_outcomes(ledger: Ledger, runs: Runs, definitions: Mapping[str, De
         ]  # as `missing(peak)`
         try:
             with_operands = with_expressions(ledger, with_operands, of_outcomes)
-            outcomes[name], reasons = formula_values(formula, with_operands)
+            if trial_names.expanded(name):
+                outcomes[name] = with_expressions(ledger, with_operands, [name]).values(name)
+                n_missing = np.isnan(outcomes[name][runs.is_finished]).sum()
+                reasons = +Counter({"trials have no value of it": n_missing})
+            else:
+                outcomes[name], reasons = formula_values(formula, with_operands)
         except ConfigurationError as error:
             outcomes[name], reasons = np.full(len(runs), np.nan), Counter({str(error): n_runs})
         with_operands = with_operands.with_metrics({name: outcomes[name]})

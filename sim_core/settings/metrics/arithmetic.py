@@ -25,15 +25,24 @@ from __future__ import annotations
 import math
 import operator
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import lru_cache, reduce
+from itertools import product
 from typing import Any
 
+import numpy as np
+from numpy.typing import NDArray
+
 Number = int | float
+Floats = NDArray[np.float64]
+Levels = frozenset[Number] | None
+"""The one or two values that something can have, or None if it can have more."""
 MAX_WHOLE = 2**63
 MAX_CHARACTERS = 1_000
 MAX_DEPTH = 30
+MAX_COMBINED = 10
+"""The `Levels` of more arguments have too many combinations to try."""
 NUMBER = re.compile(r"(?:\d+(?:_\d+)*\.?\d*|\.\d+)(?:[eE][+-]?\d+)?(?= *(?:$|[-+*/%^<>=!,)]))")
 SIGN = re.compile(r"\*\*|//|[<>=!]=|[-+*/%^<>,)]")
 CALL = re.compile(r"(\w+) *\(")
@@ -97,6 +106,22 @@ COMPARISONS = {
 SUMS = {"+": operator.add, "-": operator.sub}
 PRODUCTS = {"*": operator.mul, "/": operator.truediv, "//": _floor_divide, "%": operator.mod}
 POWERS = ("**", "^")
+ON_ARRAYS: dict[Callable[..., Any], Callable[..., Any]] = {
+    **{each: each for each in (*COMPARISONS.values(), *SUMS.values(), *PRODUCTS.values())},
+    **{each: each for each in (abs, operator.neg, operator.pos)},
+    _floor_divide: np.floor_divide,
+    _power: np.power,
+    _ceil: np.ceil,
+    _floor: np.floor,
+    _round: lambda values, *digits: np.nan if digits else np.rint(values),
+    math.exp: np.exp,
+    math.log: lambda values, *base: np.log(values) / (np.log(*base) if base else 1),
+    math.log10: np.log10,
+    math.sqrt: np.sqrt,
+    max: lambda *columns: reduce(np.maximum, columns),
+    min: lambda *columns: reduce(np.minimum, columns),
+}
+"""A faster form of each operation. It is trusted only where its arguments and its result are finite."""
 
 
 @dataclass(frozen=True)
@@ -132,6 +157,57 @@ class Formula:
             Undefined: An operand has no value, or an operation has none.
         """
         return _value(self.root, value_of)
+
+    def evaluate_all(self, operands: Mapping[str, Floats]) -> Floats:
+        """Return what `evaluate` gives for each place of some arrays, with NaN where it is undefined.
+
+        >>> parse_formula("6 / x > 2").evaluate_all({"x": np.array([0.0, 2.0, 3.0])}).tolist()
+        [nan, 1.0, 0.0]
+        """
+        return _values(self.root, operands)
+
+    def levels(self, operands: Mapping[str, Levels]) -> Levels:
+        """Return the `Levels` of the formula, given those of its operands.
+
+        >>> sorted(parse_formula("100 * (x > 3)").levels({"x": None}))
+        [0, 100]
+        """
+        return _levels(self.root, operands)
+
+
+def _applied(function: Callable[..., Any], arguments: tuple[Number, ...]) -> Number:
+    """Return the result of one operation, or NaN if it has none."""
+    try:
+        return _value(_Operation(function, arguments), {}.get)
+    except Undefined:
+        return math.nan
+
+
+def _values(node: _Node, operands: Mapping[str, Floats]) -> Floats:
+    if not isinstance(node, _Operation):
+        return operands[node] if isinstance(node, str) else np.array([node], dtype=np.float64)
+    arguments = np.array(np.broadcast_arrays(*(_values(each, operands) for each in node.arguments)))
+    with np.errstate(all="ignore"):
+        values = np.full(arguments.shape[1], ON_ARRAYS[node.function](*arguments), np.float64)
+    is_missing = np.isnan(arguments).any(axis=0)
+    values[is_missing] = np.nan
+    is_special = (np.isinf(arguments).any(axis=0) | ~np.isfinite(values)) & ~is_missing
+    special = arguments[:, is_special].T.tolist()
+    values[is_special] = [_applied(node.function, tuple(row)) for row in special]
+    return values
+
+
+def _levels(node: _Node, operands: Mapping[str, Levels]) -> Levels:
+    if not isinstance(node, _Operation):
+        return operands[node] if isinstance(node, str) else frozenset([node])
+    if node.function in COMPARISONS.values():
+        return frozenset((0, 1))
+    found = _levels(node.arguments[0], operands)
+    others = [_levels(each, operands) for each in node.arguments[1:]]
+    if found is None or None in others or len(others) > MAX_COMBINED:
+        return None
+    found = frozenset(_applied(node.function, row) for row in product(found, *filter(None, others)))
+    return found if len(found) <= 2 and not any(map(math.isnan, found)) else None
 
 
 def _value(node: _Node, value_of: Callable[[str], Number | None]) -> Number:

@@ -12,6 +12,7 @@ The seeds are decided here:
 3. Each of its `further_seeds` gets a seed that is derived from the run's seed and the parameter's name,
    so that no two generators draw the same stream.
 4. With `fixed_seeds=vary`, the other parameters that are named like seeds are varied (`fixed_seeds.py`).
+5. With `experiment.trials`, each call gets other seeds in place of 2 and 3 (`model_process/trial_seeds.py`).
 
 `model_process/calling/seeds.py` then seeds the global generators. A parameter or seed that only a file
 has is written into that file (`editing.py`), and is not passed as an argument.
@@ -20,6 +21,7 @@ has is written into that file (`editing.py`), and is not passed as an argument.
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Collection
 from functools import lru_cache
 
 from quorumlab.sim_core.model_interface.lengths import OPEN
@@ -163,6 +165,8 @@ def prepared_request(
         "known": None if binding.kind == "script" else loaded.description.get("known"),
     }
     _put_seeds_into_literals(request)
+    if settings.trials_per_run is not None:
+        request["trials"] = _trials(settings.trials_per_run, replicate, binding, request["seeds"])
     if binding.kind == "hydra":
         request |= _overrides(request, settings)
     if settings.collect.reporters is not None:
@@ -182,6 +186,22 @@ def prepared_request(
         request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
         request["constants"] = [*settings.parameters, *seeds]
     return request
+
+
+def _trials(n: int, replicate: Replicate, binding: Binding, paths: Collection[str]) -> Values:
+    """Return the numbers of a run's trials, and how each gets its seeds.
+
+    `keys` has the key of each permutation, by the end of its column's name: first for the trial's own seed,
+    and then for each further one. `places` says which of these seeds each parameter takes.
+    """
+    further = [path for path in paths if path != binding.seed_parameter]
+    suffixes = ["", *(f".{path}" for path in further)]
+    return {
+        "n": n,
+        "first": n * replicate.number,
+        "keys": {suffix: f"{replicate.seed}/trials{suffix}" for suffix in suffixes},
+        "places": {path: further.index(path) + 1 if path in further else 0 for path in paths},
+    }
 
 
 def _overrides(request: Request, settings: ExternalSettings) -> Request:

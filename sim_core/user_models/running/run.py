@@ -369,6 +369,8 @@ class ExternalRun(SeparateProcess):
             details["units"] = {stored_name(name): unit for name, unit in units.items()}
         if categories := done.get("categories"):
             details["categories"] = categories
+        if trials := done.get("trials"):
+            details["trials"] = trials
         if states := done.get("states"):
             details["states"] = states
         if counters := done.get("counters"):
@@ -459,7 +461,10 @@ class ExternalRun(SeparateProcess):
             shown = self._settings.parameters
             shown = shown if len(shown) <= MAX_SHOWN_PARAMETERS else self._call.parameters
             change = {f"intervention.{k}": v for k, v in self._settings.intervention.items()}
-            values = {**shown, **change, "seed": self._seed}
+            # The error of a trial has that trial's seed.
+            n_trials = self._settings.trials_per_run
+            chance = {"seed": self._seed} if n_trials is None else {"experiment.trials": n_trials}
+            values = {**shown, **change, **chance}
             problem = self._loaded.explained(error)
             given = "with " + ", ".join(f"{name}={value!r}" for name, value in values.items())
             lines = ["", given, *self._ways_out(problem, self._loaded.last_isolation)]

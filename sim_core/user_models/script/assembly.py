@@ -27,7 +27,14 @@ from textwrap import indent
 from types import ModuleType
 from typing import NamedTuple
 
-from quorumlab.sim_core.model_process import command_seeds, hooks, protocol, seed_calls, seed_places
+from quorumlab.sim_core.model_process import (
+    command_seeds,
+    hooks,
+    protocol,
+    seed_calls,
+    seed_places,
+    trial_seeds,
+)
 from quorumlab.sim_core.model_process.calling import (
     intervention,
     lazy_annotations,
@@ -59,7 +66,7 @@ from quorumlab.sim_core.user_models.script.parts import (
     starting,
 )
 
-VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "sympy", "pattern", "path", "name", "collector", "named", "earlier", "state", "start_folder", "reporters", "reported")  # fmt: skip
+VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "sympy", "pattern", "path", "name", "collector", "named", "earlier", "state", "start_folder", "reporters", "reported", "seeds", "rows")  # fmt: skip
 """Names that main functions use."""
 
 
@@ -68,6 +75,7 @@ MODULES = (
     seeding,
     seed_places,
     seed_calls,
+    trial_seeds,
     command_seeds,
     editing,
     value_log,

@@ -203,6 +203,8 @@ class MainFunction:
             return self._steps()
         if binding.kind == "agentpy" and not binding.method:
             return self._agentpy()
+        if "trials" in self.request:
+            return self._trials()
         return self._call()
 
     def _command(self) -> Lines:
@@ -261,6 +263,26 @@ class MainFunction:
             yield from calls
         yield from self._call_reporters("model, result" if binding.method else "result")
         yield from self._report(places)
+
+    def _trials(self) -> Lines:
+        """Yield the loop of `experiment.trials`, whose result is the mean of each metric."""
+        request = self.request
+        trials = request["trials"]
+        columns = [
+            call_text("trial_seeds", repr(key), str(trials["first"]), str(trials["n"]))
+            for key in trials["keys"].values()
+        ]
+        lines = []
+        if request["kept_seeds"] is not None or self.found.has_unseeded:
+            lines.append("seed_calls().start_trial(seeds)")
+        if not request["is_seed_passed"]:
+            lines += [f"{name}.seed(seeds[0])" for name in self._derived_seeds() if name in PLAIN]
+        lines.append(f"result = {self.spelled['call']}")
+        lines.append(f"rows.append(find(METRICS, [{', '.join(self._places_after_call())}]))")
+        yield "rows = []"
+        yield f"for seeds in {call_text('zip', *columns)}:"
+        yield from _indented(lines)
+        yield from self._report(["means_of_trials(METRICS, rows)"])
 
     def _places_after_call(self) -> list[str]:
         binding = binding_of(self.settings)

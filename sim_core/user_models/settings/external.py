@@ -252,6 +252,10 @@ class ExternalSettings(ModelSettings):
     """How the run's seed reaches the model's generators. Filled in automatically."""
     seed_is_given: Added[bool] = Field(default=False, json_schema_extra={"readOnly": True})
     """Whether the model gets the run's seed as it is, from `experiment.seeds`. Filled in automatically."""
+    trials_per_run: Added[int | None] = Field(
+        None, exclude_if=not_, json_schema_extra={"readOnly": True}
+    )
+    """The value of `experiment.trials`, which is part of a run's key. Filled in automatically."""
     binding: Added[Binding | None] = Field(None, json_schema_extra={"readOnly": True})
     """How the model is called, seeded and read. Filled in automatically."""
 

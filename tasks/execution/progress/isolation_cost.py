@@ -54,7 +54,8 @@ class IsolationCost:
                 self._note(
                     f"starting each run afresh has taken {isolation:.0f} s so far, and the runs "
                     f"themselves {self._other_seconds:.1f} s. If they change no global state, "
-                    "set isolation=none"
+                    "set isolation=none. A function that returns a few numbers can instead be "
+                    "called many times in each run, with experiment.trials=N"
                 )
 
     def _add_imports(self, seconds: float, obstacle: str) -> None:

@@ -49,6 +49,11 @@ def mean_of(values: list[float]) -> float:
     return math.fsum(value / len(finite) for value in finite)
 
 
+def means_of_trials(names: list[str], rows: list[dict[str, list[float]]]) -> dict[str, float]:
+    """Return the mean of each metric, which is undefined if any trial has no value."""
+    return {name: sum(row.get(name, [math.nan])[-1] for row in rows) / len(rows) for name in names}
+
+
 def last_values(series: dict[str, list[float]]) -> str:
     """Return JSON in which an undefined value is null."""
     return json.dumps({name: None if math.isnan(v[-1]) else v[-1] for name, v in series.items()})
