@@ -29,11 +29,6 @@ ALMOST_ANSWERED = 118
 MAX_ERROR = 2_000
 MAX_FRAMES = 20
 MAX_LISTED = 8
-TRIALS = "trials"
-"""The table of a run of `experiment.trials`, and the key in its details that describes the columns."""
-TRIAL_SEED = "trial_seed"
-MAX_LABELS = 12
-"""Of a column of strings in that table, this many values are noted in the details."""
 # quorumlab needs these too. They stand here so that it need not import the code that runs models.
 NOT_STEPPED = "simulation.steps: "
 """The start of the error for a function that returns nothing that can be stepped."""

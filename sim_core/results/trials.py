@@ -21,9 +21,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.model_process.protocol import MAX_LABELS, TRIALS
 from quorumlab.sim_core.results.events import Values, share_interval
 from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
+from quorumlab.sim_core.results.records.categories import MAX_VALUES
 from quorumlab.sim_core.results.runs import Flags, Runs
 from quorumlab.sim_core.settings.metrics.arithmetic import (
     Formula,
@@ -36,6 +36,8 @@ from quorumlab.sim_core.settings.metrics.meanings import Definition
 from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES, stored_name, under_own_names
 from quorumlab.sim_core.settings.metrics.of_figures import EACH
 
+TRIALS = "trials"
+"""The table of a run, and the key in its details that describes the columns."""
 YES_OR_NO = frozenset((0, 1))
 DEPENDENT = 1e-4
 """Below this p-value, the runs differ by more than independent trials would."""
@@ -96,7 +98,7 @@ class TrialNames:
         for name, values in chain.from_iterable(each["labels"].items() for each in found):
             labels.setdefault(name, {}).update(dict.fromkeys(values))
         self.labels = {
-            name: list(own) if len(own) <= MAX_LABELS else [] for name, own in labels.items()
+            name: list(own) if len(own) <= MAX_VALUES else [] for name, own in labels.items()
         }
         """The values of each column of strings. The list is empty if there are too many."""
         numbers = [name for each in found for name in each["numbers"] if name not in labels]

@@ -23,7 +23,7 @@ from ..calling.arguments import arguments_for, make_object
 from ..calling.seeds import SEED_TYPES, Seeds
 from ..messages import Request, Response
 from ..nested import with_values
-from ..protocol import MAX_LABELS, TRIAL_SEED, TRIALS, Unusable, Values, doubt, format_error
+from ..protocol import Unusable, Values, doubt, format_error
 from ..reading.categories import name_of
 from ..reading.columns import as_text
 from ..reading.forms import Table
@@ -35,7 +35,11 @@ from ..trial_seeds import N_TRIAL_SEEDS, trial_seeds
 
 Columns = dict[Any, list[Any]]
 PLAIN_TYPES = frozenset((bool, int, float, type(None)))
+TRIALS = "trials"
+TRIAL_SEED = "trial_seed"
 MAX_COLUMNS = 200
+MAX_LABELS = 13
+"""The values of a column of strings that the response lists: one more than get outcomes of their own."""
 ONLY_SCALARS = (
     "With experiment.trials, a function must return a number, a bool or a string, or a dictionary, data "
     "class or tuple of these. Reduce it to such values in a wrapper, or remove experiment.trials"
@@ -180,7 +184,7 @@ def _response(returned: Columns, seeds: Columns) -> Response:
             metrics[name] = math.nan if None in column else sum(map(float, column)) / n_trials
             events += [name] if all(each in (0, 1) for each in distinct) else []
         elif types == {str}:
-            labels[name] = distinct[: MAX_LABELS + 1]
+            labels[name] = distinct[:MAX_LABELS]
         else:
             raise Unusable(
                 f"{name} is a string in some trials, and a number in others. Return them under two names"

@@ -152,7 +152,8 @@ def in_words(found: Interval | None) -> str:
     if found.ci_high is None:
         return text
     if abs(found.ci_high - found.mean - half_width) > ROUNDING * size:
-        return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
+        needed = max(2, math.ceil(math.log10(size / half_width)) + 1)  # as for 0.9991 to 0.9995
+        return f"{text} [{found.ci_low:.{needed}g}, {found.ci_high:.{max(digits, needed)}g}]"
     return f"{text} ± {half_width:,.{digits}f}"
 
 

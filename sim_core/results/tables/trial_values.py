@@ -8,13 +8,12 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from quorumlab.sim_core.model_process.protocol import TRIALS
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.tables.lookups import labels_in
 from quorumlab.sim_core.results.tables.run_tables import RunTables
-from quorumlab.sim_core.results.trials import Expansion, TrialNames, leaves_of, values_of
+from quorumlab.sim_core.results.trials import TRIALS, Expansion, TrialNames, leaves_of, values_of
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 

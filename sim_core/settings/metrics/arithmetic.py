@@ -115,7 +115,7 @@ ON_ARRAYS: dict[Callable[..., Any], Callable[..., Any]] = {
     _floor: np.floor,
     _round: lambda values, *digits: np.nan if digits else np.rint(values),
     math.exp: np.exp,
-    math.log: lambda values, *base: np.log(values) / (np.log(*base) if base else 1),
+    math.log: lambda values, *base: np.nan if base else np.log(values),
     math.log10: np.log10,
     math.sqrt: np.sqrt,
     max: lambda *columns: reduce(np.maximum, columns),
