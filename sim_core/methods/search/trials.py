@@ -11,9 +11,15 @@ import numpy as np
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
-from quorumlab.sim_core.results.means.intervals import Interval, interval, is_binary_metric
+from quorumlab.sim_core.results.means.intervals import (
+    Interval,
+    event_sizes_of,
+    interval,
+    over_trials,
+)
 from quorumlab.sim_core.results.means.survivors import has_mean, ways_to_a_mean
 from quorumlab.sim_core.results.runs import Runs, optional
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metric_settings import CONSTRAINT
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed
@@ -64,11 +70,14 @@ class Aim:
         return tuple(dict.fromkeys([self.metric, *(c.metric for c in self.constraints)]))
 
     def means(self, sample: Runs, runs: Runs) -> dict[str, Interval]:
-        """Return each metric's interval in a sample of `runs`, which decide whether it is binary."""
-        return {
-            name: interval(optional(sample.values(name)), is_binary=is_binary_metric(runs, name))
+        """Return each metric's interval in a sample of `runs`, which decide whether it counts an event."""
+        label = next(iter(sample.points), "")
+        of_runs = {
+            name: interval(optional(sample.values(name)), event_sizes_of(runs, name).get(label))
             for name in self.metrics
         }
+        trials = TrialNames(sample)
+        return {name: over_trials(each, sample, name, trials) for name, each in of_runs.items()}
 
 
 def aim_of(config: ExperimentConfig, meanings: Meanings | None = None) -> Aim:
