@@ -93,7 +93,10 @@ def test_a_narrow_interval_near_one_is_printed_with_enough_digits():
 
 
 OPERATIONS = [
-    *(f"a {sign} b" for sign in "+ - * / // % ** < <= > >= == !=".split()),
+    *(
+        f"a {sign} b"
+        for sign in ["+", "-", "*", "/", "//", "%", "**", "<", "<=", ">", ">=", "==", "!="]
+    ),
     *(f"{name}(a)" for name, (_, least, _) in FUNCTIONS.items() if least == 1),
     *(f"{name}(a, b)" for name, (_, _, most) in FUNCTIONS.items() if most > 1),
     "-a + +b * (2 + 1)",
