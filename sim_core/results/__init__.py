@@ -24,7 +24,7 @@ From the ledger to the tables
    computed from the runs' `series/` and `tables/`. With the setting `within`, each row of a run's
    table first becomes a run of a point of its own (`tables/rows.py`).
 2. `means/` computes the mean of each point, with its interval. `events` has the exact intervals of
-   shares.
+   shares, and `trials` those of an event among the trials of `experiment.trials`.
 3. If the user has named no outcome, the study's method calls `ExperimentResults.with_outcomes`, which
    chooses them from the `courses` of some runs. Every output reads these same results.
 4. `frame` has the columns of the frame with a row for each run. `runs.parquet` and the tables in

@@ -7,7 +7,7 @@ that wait so long. So a name is *expanded* until only *leaves* are left, also th
 
 A leaf has a value for each trial if it is a column such as `wait`, or a share such as `end=jam`. Any other
 leaf is one number for the whole run, such as the parameter `hours` or `p95(wait)`.
-`tables/trial_values.py` computes the expansion for each trial, and averages it within each run.
+`outcomes/trial_values.py` computes the expansion for each trial, and averages it within each run.
 
 The expansion also shows whether a name can only have two values, here 0 and `100 / hours`. Its mean then
 counts k events in n trials, which has an exact interval.
@@ -22,8 +22,8 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values, share_interval
-from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
 from quorumlab.sim_core.results.records.categories import MAX_VALUES
+from quorumlab.sim_core.results.records.run_settings import setting_of
 from quorumlab.sim_core.results.runs import Flags, Runs
 from quorumlab.sim_core.settings.metrics.arithmetic import (
     Formula,
@@ -159,10 +159,11 @@ class TrialNames:
         for leaf in leaves_of(expansion):
             if self.is_of_trials(leaf):
                 levels[leaf] = None if self.columns.get(leaf) in self._not_events else YES_OR_NO
-            elif point.has(leaf) or np.isnan(setting := numeric_settings(point[:1], leaf)[0]):
+                continue
+            setting = setting_of(point.point[0], None, leaf)
+            if point.has(leaf) or not isinstance(setting, int | float):
                 return None
-            else:
-                levels[leaf] = frozenset([float(setting)])
+            levels[leaf] = frozenset([setting])
         both = sorted(_levels_of(expansion, levels.get) or ())
         if len(both) != 2 or not np.isfinite([*both, *point.values(name)]).all():
             return None

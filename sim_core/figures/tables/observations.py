@@ -20,9 +20,9 @@ from quorumlab.sim_core.figures.tables.values import evaluated, formula_of, with
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
+from quorumlab.sim_core.results.outcomes.trial_values import trial_values
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
-from quorumlab.sim_core.results.tables.trial_values import trial_values
 from quorumlab.sim_core.results.trials import TrialNames, have_trials, leaves_of
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in, operands_in
 from quorumlab.sim_core.text.formatting import some

@@ -2,6 +2,7 @@
 
     a function or class           python_model; recorded_defaults chooses the defaults that are stored,
                                   and copied_variables watches the variables of a model from cells
+    a function with many trials   trial_loop, which python_model calls
     a script or notebook          python_script
     a command or other program    commands; program_lines exchanges JSON with a program
 

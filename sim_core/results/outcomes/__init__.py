@@ -4,6 +4,7 @@
 - `named` computes the outcomes that a study names.
 - `choice` chooses the outcomes if the study names none, among the `proposals` for each series.
   `stored_choice` does so for the runs in the ledger.
+- `trial_values` evaluates a name for each of `experiment.trials`, and `trial_choice` chooses their outcomes.
 - `drawn` puts the outcomes of the study's figures first.
 - `unreached` ranks the runs in which an event never came.
 """

@@ -63,8 +63,8 @@ import numpy as np
 
 from quorumlab.sim_core.results.events import Values, are_events
 from quorumlab.sim_core.results.outcomes.named import outcomes_of_settings
-from quorumlab.sim_core.results.outcomes.of_trials import trial_outcomes
 from quorumlab.sim_core.results.outcomes.proposals import Proposal, Proposer
+from quorumlab.sim_core.results.outcomes.trial_choice import trial_outcomes
 from quorumlab.sim_core.results.records.categories import codes, share_outcomes
 from quorumlab.sim_core.results.records.state_counts import summaries_of_codes
 from quorumlab.sim_core.results.runs import Flags, Runs, optional

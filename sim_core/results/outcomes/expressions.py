@@ -97,7 +97,7 @@ def _with_trial_means(ledger: Ledger, runs: Runs, wanted: Sequence[str]) -> Runs
     }
     if not expansions:
         return runs
-    from quorumlab.sim_core.results.tables.trial_values import with_trial_means  # imports pandas
+    from quorumlab.sim_core.results.outcomes.trial_values import with_trial_means  # imports pandas
 
     of_runs = {
         name: [leaf for leaf in leaves_of(expansion) if not names.is_of_trials(leaf)]

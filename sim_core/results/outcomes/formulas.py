@@ -14,19 +14,13 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
 
 import numpy as np
 
-from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.record import (
-    PointFacts,
-)
 from quorumlab.sim_core.results.records.interventions import change_step, settings_with_draw
+from quorumlab.sim_core.results.records.run_settings import STEPS, plain_settings, setting_of
 from quorumlab.sim_core.results.runs import Runs, optional
-from quorumlab.sim_core.runs.points.derived import ABSENT
-from quorumlab.sim_core.runs.points.draws import stored_setting
 from quorumlab.sim_core.runs.points.namesakes import (
     TWO_LENGTHS,
     ambiguous_length,
@@ -41,8 +35,6 @@ from quorumlab.sim_core.settings.metrics.arithmetic import (
     parse_formula,
 )
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH, parse_threshold
-
-STEPS = "simulation.steps"
 
 
 def with_formulas(runs: Runs, formulas: Mapping[str, Formula]) -> Runs:
@@ -153,29 +145,10 @@ def numeric_settings(runs: Runs, name: str) -> Values:
     return np.array([each if isinstance(each, int | float) else np.nan for each in values], float)
 
 
-def plain_settings(runs: Runs, name: str) -> list[object]:
-    """Return each run's setting for a name, before any intervention, or `ABSENT`."""
-    if name == STEPS:  # no run key covers it
-        return list(np.where(runs.horizon == OPEN, runs.steps, runs.horizon).tolist())
-    of_points = {point: _setting(point, None, name) for point in set(runs.point)}
-    return [
-        _setting(point, drawn, name) if drawn else of_points[point]
-        for point, drawn in zip(runs.point, runs.drawn, strict=True)
-    ]
-
-
-def _setting(point: PointFacts, drawn: Mapping[str, Any] | None, name: str) -> object:
-    settings = settings_with_draw(point, drawn)
-    values = (stored_setting(settings, key) for key in (f"parameters.{name}", name))
-    return next(
-        (value for value in values if value is not ABSENT), point.variables.get(name, ABSENT)
-    )
-
-
 def is_numeric_setting(runs: Runs, name: str) -> bool:
     """Return whether a name stands for a setting that is a number at some point."""
     examples = dict(zip(runs.point, runs.drawn, strict=True)).items()
-    values = (_setting(point, drawn, name) for point, drawn in examples)
+    values = (setting_of(point, drawn, name) for point, drawn in examples)
     return name == STEPS or any(isinstance(value, int | float) for value in values)
 
 

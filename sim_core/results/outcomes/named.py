@@ -39,11 +39,11 @@ from quorumlab.sim_core.results.outcomes.formulas import (
     is_length_a_parameter,
     is_length_ambiguous,
     is_numeric_setting,
-    plain_settings,
     setting_values,
     uses_length,
 )
 from quorumlab.sim_core.results.records.categories import category_names
+from quorumlab.sim_core.results.records.run_settings import plain_settings
 from quorumlab.sim_core.results.records.state_counts import unseen_counts, with_all_states
 from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.results.tables.containers import may_need_larger_runs

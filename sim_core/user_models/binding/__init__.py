@@ -7,6 +7,7 @@ that is not enough on one *trial* of a few steps. A setting of the user's always
 - `seeds.py` decides which parameters take a seed.
 - `given_seeds.py` checks that the seeds of an experiment fit those parameters, and are not shared.
 - `result_file.py` refuses a `collect.file` whose format cannot be read.
+- `many_trials.py` refuses a model that cannot have `experiment.trials`.
 - `attribute_advice.py` proposes a function for a class that cannot be bound as it is.
 - `trials/` has the short runs that these decisions and the checks before an experiment need.
 

@@ -19,6 +19,7 @@ def test_is_said_once_with_both_times():
     assert "22 s so far" in note
     assert "1.1 s" in note
     assert "isolation=none" in note
+    assert "experiment.trials" in note
 
 
 @pytest.mark.parametrize(

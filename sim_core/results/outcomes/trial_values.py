@@ -13,7 +13,13 @@ from quorumlab.sim_core.results.outcomes.formulas import numeric_settings
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.tables.lookups import labels_in
 from quorumlab.sim_core.results.tables.run_tables import RunTables
-from quorumlab.sim_core.results.trials import TRIALS, Expansion, TrialNames, leaves_of, values_of
+from quorumlab.sim_core.results.trials import (
+    TRIALS,
+    Expansion,
+    TrialNames,
+    leaves_of,
+    values_of,
+)
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
