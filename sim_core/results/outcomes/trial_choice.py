@@ -1,9 +1,8 @@
 """Choose the outcomes of runs with `experiment.trials`, if the study names none.
 
-a number or a bool            its mean
-missing in some trials        the share of those trials, and its mean in the others
-a string with few values      the share of each value
-the same in all replicates    a minor outcome, since it probably repeats a setting
+- A number or a bool gives its mean. If all replicates agree on it, it probably repeats a setting, and is minor.
+- One that some trials lack gives its mean in the others, and the share of those that lack it.
+- A string with few values gives the share of each.
 """
 
 from __future__ import annotations
