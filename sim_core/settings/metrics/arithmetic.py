@@ -178,7 +178,7 @@ class Formula:
 def _applied(function: Callable[..., Any], arguments: tuple[Number, ...]) -> Number:
     """Return the result of one operation, or NaN if it has none."""
     try:
-        return _value(_Operation(function, arguments), {}.get)
+        return _value(_Operation(function, arguments), lambda _: None)
     except Undefined:
         return math.nan
 
