@@ -65,6 +65,8 @@ class Course(NamedTuple):
     """Whether the values are recorded at equal intervals, unlike the events of a log."""
     times: tuple[float, float] | None = None
     """The first and the last time, if a clock is the series' axis."""
+    has_whole_times: bool = False
+    """Whether that clock has only whole numbers, as logged steps do."""
 
     def at(self, step: float) -> float:
         """Return the last value up to a step, or NaN if there is none."""

@@ -186,6 +186,8 @@ class Proposer:
             middle = float(f"{min((begin + end) / 2 for begin, end in times):.3g}")
             has_half = all(begin < middle < end < 10 * middle for begin, end in times)
             if _has_start_up(courses) and has_half and 1e-3 <= middle <= MAX_STEP:
+                if all(course.has_whole_times for course in courses):
+                    middle = math.ceil(middle)
                 return f"[{middle:.12g}:]", f"the times from {middle:,.12g} on"
             return "", "all its values"
         if self._are_lists:

@@ -184,7 +184,10 @@ def with_courses(ledger: Ledger, runs: Runs) -> Runs:
                 is_even = np.allclose(np.diff(clock)[:-1], np.diff(clock)[:1], rtol=1e-6, atol=0)
                 course = course._replace(is_even=bool(is_even))
                 if key in meanings.axes:
-                    course = course._replace(times=(float(clock[0]), float(clock[-1])))
+                    course = course._replace(
+                        times=(float(clock[0]), float(clock[-1])),
+                        has_whole_times=bool((clock == clock.round()).all()),
+                    )
             if course:
                 run_courses[name] = course
                 with_steps.update([name] if course.last_step > course.first_step else [])
