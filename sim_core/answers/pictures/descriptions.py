@@ -23,10 +23,10 @@ import numpy as np
 from quorumlab.sim_core.answers.pictures.forms import Described
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN
-from quorumlab.sim_core.figures.tables.over_steps import series_names
 from quorumlab.sim_core.figures.tables.roles import OUTCOME, POINT
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
+from quorumlab.sim_core.figures.tables.time_series import series_names
 from quorumlab.sim_core.figures.usual_view import usual_view
 from quorumlab.sim_core.inference.factors import one_run_per_point
 from quorumlab.sim_core.inference.findings import Report

@@ -9,8 +9,8 @@ from functools import partial
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.figures.tables.over_steps import series_names
 from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.figures.tables.time_series import series_names
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings.metrics.of_figures import RunningMean, running_means_in

@@ -15,18 +15,18 @@ from quorumlab.sim_core.figures.tables.marks import Subject
 from quorumlab.sim_core.figures.tables.observations import expect_no_bare_list
 from quorumlab.sim_core.figures.tables.over_factors import over_factors, phases, stacked_bars
 from quorumlab.sim_core.figures.tables.over_outcome import over_outcome, with_lines
-from quorumlab.sim_core.figures.tables.over_steps import (
-    TimeCourses,
-    entries_over_time,
-    is_named_like_a_time,
-    series_names,
-)
+from quorumlab.sim_core.figures.tables.over_steps import TimeCourses
 from quorumlab.sim_core.figures.tables.placing import placed
 from quorumlab.sim_core.figures.tables.roles import POINT, is_factor, panels_of, with_full_names
 from quorumlab.sim_core.figures.tables.running_means import with_running_means
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.step_formulas import over_formula
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
+from quorumlab.sim_core.figures.tables.time_series import (
+    entries_over_time,
+    is_named_like_a_time,
+    series_names,
+)
 from quorumlab.sim_core.figures.tables.wording import titled_arrangement, with_words
 from quorumlab.sim_core.figures.words import ROLES
 from quorumlab.sim_core.inference.descriptive.estimates import Estimate

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.figures.tables.over_steps import is_named_like_a_time
 from quorumlab.sim_core.figures.tables.roles import Settings, cells_of, is_factor, layout_with
+from quorumlab.sim_core.figures.tables.time_series import is_named_like_a_time
 from quorumlab.sim_core.inference.factors import Factor, PointResult
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.runs.points.derived import is_within

@@ -11,13 +11,13 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.tables.over_steps import (
+from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.figures.tables.table import Entry
+from quorumlab.sim_core.figures.tables.time_series import (
     entries_over_time,
     expect_of_clock,
     series_names,
 )
-from quorumlab.sim_core.figures.tables.source import Source
-from quorumlab.sim_core.figures.tables.table import Entry
 from quorumlab.sim_core.figures.tables.values import (
     entries_of,
     evaluated,
