@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.figures.words import NAMED_STEP, ROLES
+from quorumlab.sim_core.figures.words import NAMED_LEVEL, NAMED_STEP, ROLES
 from quorumlab.sim_core.runs.points.point_values import plain_name, short_names
 from quorumlab.sim_core.runs.points.slices import (
     PART,
@@ -81,7 +81,11 @@ def doubts_of_figure(figure: Figure, settings: Settings, results: Collection[str
 
 
 def _of_names(figure: Figure) -> dict[str, str]:
-    return {key: title for key, title in figure.titles.items() if key not in ROLES}
+    return {
+        key: title
+        for key, title in figure.titles.items()
+        if key not in ROLES and not NAMED_LEVEL.fullmatch(key)
+    }
 
 
 def _doubts(
@@ -147,6 +151,8 @@ def _on_value(key: str, value: str, levels: list[Any], titles: Collection[str]) 
 
 def _on_name(key: str, known: Collection[str], *, are_all_known: bool) -> str | None:
     """Return advice on a name that is unknown, or None if the runs may still have a result of that name."""
+    if NAMED_LEVEL.fullmatch(key):
+        return "For a horizontal line, move it to the titles of one figure"
     name = key.partition("=")[0]
     if not are_all_known and name in known:  # the value of a category
         return None

@@ -30,6 +30,7 @@ from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 ROLES = ("x", "y", "color")
 """In a figure's own `titles`, these keys stand for its axes and its legend."""
 NAMED_STEP = re.compile(rf"{STEP}=([0-9]{{1,12}})")
+NAMED_LEVEL = re.compile(r"y=([-+]?(?:[0-9]{1,99}\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,2})?)")
 NAMES = (PART, f"study.{PART}", "point")
 """The factors whose values are names that the study has given."""
 

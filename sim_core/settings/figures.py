@@ -17,7 +17,7 @@ from collections.abc import Mapping
 from operator import not_
 from typing import Annotated, Any, Literal
 
-from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, FiniteFloat, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from quorumlab.sim_core.schema import Frozen
@@ -33,6 +33,11 @@ LINEAR = "none"
 MAX_FIGURES = 50
 SETTINGS_FILE = "matplotlibrc"
 """The file in a project that sets the size and fonts of its figures."""
+MAPS = ("heatmap", "contour")
+"""The kinds in which `color` is the factor on the vertical axis, and `y` sets the colour."""
+ALONG_VALUES = ("ecdf", "hist")
+"""The kinds that have the values of `y` on the horizontal axis."""
+DISTRIBUTIONS = ("box", *ALONG_VALUES)
 FUNCTION = re.compile(r"(?P<file>.+\.py):(?P<name>[^\W\d]\w*)")
 
 
@@ -50,15 +55,34 @@ def _as_axes(given: Any) -> Any:
 Names = Annotated[tuple[Annotated[str, Field(min_length=1)], ...], BeforeValidator(_as_names)]
 
 
+def _rising(ends: tuple[float | None, float | None]) -> tuple[float | None, float | None]:
+    low, high = ends
+    if low is not None and high is not None and low >= high:
+        raise ValueError("the lower limit must come first, as in [0, 1]")
+    return ends
+
+
+Ends = Annotated[tuple[FiniteFloat | None, FiniteFloat | None], AfterValidator(_rising)]
+
+
+class Limits(Frozen):
+    """The ends of a chart's axes. An end that is null is chosen from the values."""
+
+    x: Ends = (None, None)
+    """The horizontal axis."""
+    y: Ends = (None, None)
+    """The vertical axis, or the colour scale of a `heatmap` or a `contour`."""
+
+
 class Figure(Frozen):
     """What a chart shows. The field names follow seaborn and Altair."""
 
     x: str | None = None
     """A factor, `step` or a formula of it, a model's own clock, or an outcome. The default is the strongest factor that has no other role."""
     y: Names = Field((), max_length=12)
-    """An outcome, an expression, a series or a formula, or a list of them. `each(NAME)` gives a `box` or an `ecdf` all items of a list. The default is the first outcome."""
+    """An outcome, an expression, a series or a formula, or a list of them. `each(NAME)` gives a `box`, an `ecdf` or a `hist` all items of a list. The default is the first outcome."""
     color: Names = Field((), max_length=3)
-    """The factors that give each curve its colour, or `part`. In a heat map, the factor of the rows."""
+    """The factors that give each curve its colour, or `part`. In a `heatmap` or a `contour`, the factor on the vertical axis, while `y` sets the colour."""
     facet: Names = Field((), max_length=2)
     """The factor that splits the chart into panels, or two factors for columns and rows.
     `outcome` makes a panel for each `y`."""
@@ -66,7 +90,9 @@ class Figure(Frozen):
     """The values of the points to draw, as in {loss: 0.5}."""
     relative_to: dict[str, Any] = Field({}, max_length=50)
     """The values of the control. Each point's mean is divided by the mean of its control."""
-    kind: Literal["line", "heatmap", "box", "ecdf", "shares", "bar", "runs"] | None = None
+    kind: (
+        Literal["line", "heatmap", "box", "ecdf", "shares", "bar", "runs", "hist", "contour"] | None
+    ) = None
     """The kind of chart. By default, quorumlab chooses it from the other fields."""
     log: Annotated[tuple[Literal["x", "y", "none"], ...], BeforeValidator(_as_axes)] = ()
     """The logarithmic axes: `x`, `y`, `both` or `none`. The others are linear. By default, axes are logarithmic if their values need it."""
@@ -76,7 +102,11 @@ class Figure(Frozen):
     """What bands and error bars show: the estimate's 95 % interval, one standard deviation of the runs to
     each side, or their range. The default is `ci`."""
     titles: Titles = Field({}, exclude_if=not_)
-    """Titles for this figure alone. The keys `x`, `y` and `color` name its axes and its legend."""
+    """Titles for this figure alone. The keys `x`, `y` and `color` name its axes and its legend, and one such as `y=0.9` draws a horizontal line."""
+    limits: Limits = Field(Limits(), exclude_if=lambda limits: limits == Limits())
+    """The ends of the axes, as in {y: [0, 1]}. The caption counts the values beyond them."""
+    band: bool = Field(False, exclude_if=not_)
+    """Whether the intervals of a curve over a factor are a band, in place of error bars."""
 
     @property
     def is_over_steps(self) -> bool:
@@ -96,32 +126,32 @@ class Figure(Frozen):
 
     @model_validator(mode="after")
     def _check_observations(self) -> Figure:
-        is_distribution = self.kind in ("box", "ecdf")
+        is_distribution = self.kind in DISTRIBUTIONS
         for text in filter(None, (self.x, *(() if is_distribution else self.y))):
             for operand, name in lists_in(text).items():
                 raise ValueError(
-                    f"{operand} has many values in each run, so it can only be the y of kind: box "
-                    f"or ecdf. For one value of each run, use mean({name})"
+                    f"{operand} has many values in each run, so it can only be the y of kind: box, "
+                    f"ecdf or hist. For one value of each run, use mean({name})"
                 )
         return self
 
     @model_validator(mode="after")
     def _check_kind(self) -> Figure:
-        if self.is_over_steps and self.kind in ("heatmap", "box", "ecdf", "bar"):
+        if self.is_over_steps and self.kind in (*MAPS, *DISTRIBUTIONS, "bar"):
             raise ValueError(
                 f"x: {self.x} cannot be drawn as {self.kind}. Use kind: line, runs or shares"
             )
-        if self.kind == "ecdf" and self.x is not None:
+        if self.kind in ALONG_VALUES and self.x is not None:
             raise ValueError(
-                "an ecdf has the values of y on its horizontal axis, so x cannot be set. Give "
-                "that factor as color instead"
+                f"kind: {self.kind} has the values of y on its horizontal axis, so x cannot be set. "
+                "Give that factor as color instead"
             )
         if self.kind == "shares" and (self.color or self.relative_to or self.has_log):
             raise ValueError(
                 "kind: shares does not support color, relative_to or log. To show another factor, "
                 "use facet"
             )
-        if self.kind in ("heatmap", "box") and len(self.y) > 1 and "outcome" not in self.facet:
+        if self.kind in (*MAPS, "box") and len(self.y) > 1 and "outcome" not in self.facet:
             raise ValueError(
                 f"kind: {self.kind} draws one y. To draw each y in its own panel, add facet: "
                 "outcome"
@@ -129,16 +159,37 @@ class Figure(Frozen):
         return self
 
     @model_validator(mode="after")
+    def _check_limits(self) -> Figure:
+        if self.limits.x != (None, None) and self.kind in (*MAPS, "box", "bar"):
+            raise ValueError(f"kind: {self.kind} takes no limits of x. Select values with `where`")
+        logarithmic = ("x",) if self.kind == "ecdf" and self.has_log else self.log
+        for axis, ends in self.limits:
+            if axis in logarithmic and any(end is not None and end <= 0 for end in ends):
+                raise ValueError(
+                    f"the limits of {axis} must be above 0, since that axis is logarithmic"
+                )
+        return self
+
+    @model_validator(mode="after")
+    def _check_band(self) -> Figure:
+        if self.band and (self.kind not in (None, "line", "runs") or self.errorbar == "none"):
+            raise ValueError(
+                "band draws the intervals of a curve, so it needs kind: line or runs, and an "
+                "errorbar other than none"
+            )
+        return self
+
+    @model_validator(mode="after")
     def _check_estimate(self) -> Figure:
         has_errorbar = self.errorbar not in (None, "none")
-        if self.kind in ("box", "ecdf", "shares") and (self.estimator or has_errorbar):
+        if self.kind in (*DISTRIBUTIONS, "shares") and (self.estimator or has_errorbar):
             raise ValueError(
                 f"kind: {self.kind} has no estimator and no errorbar. Leave them out, or use kind: "
                 "line or bar"
             )
-        if self.kind == "heatmap" and has_errorbar:
+        if self.kind in MAPS and has_errorbar:
             raise ValueError(
-                "a heat map has no room for an errorbar. To map the spread, use estimator: sd"
+                f"kind: {self.kind} has no room for an errorbar. To map the spread, use estimator: sd"
             )
         if self.estimator in ("sd", "rms") and self.errorbar in ("sd", "range"):
             raise ValueError(
@@ -183,7 +234,8 @@ def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
         figure = Figure.model_validate(fields)
         factors = *filter(None, [figure.x]), *figure.color, *figure.facet
         # An ecdf has only one axis of values.
-        is_log = figure.has_log if figure.kind == "ecdf" else "y" in figure.log
+        axis = "x" if figure.kind == "hist" else "y"
+        is_log = figure.has_log if figure.kind == "ecdf" else axis in figure.log
         for name in figure.y:
             drawing = Drawing(
                 name,
@@ -193,7 +245,7 @@ def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
                 figure.where,
                 figure.relative_to,
                 "median" if figure.kind == "box" else figure.estimator or "mean",
-                is_distribution=figure.kind in ("box", "ecdf"),
+                is_distribution=figure.kind in DISTRIBUTIONS,
             )
             drawings[name] = *drawings.get(name, ()), drawing
     return drawings

@@ -94,11 +94,9 @@ def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
             key="figures",
         )
     expect_functions(config)
-    if config.row_columns:  # only the runs show the values of those factors
-        return
     origins = [PointOrigin(point.parts, point.derived, point.coordinates) for point in plan.points]
     points = points_from(plan.labels, plan.values, origins, [{}] * len(origins))
-    expect_drawable(figures_of(config), points, _settings_by_label(plan))
+    expect_drawable(figures_of(config), points, _settings_by_label(plan), config.row_columns)
 
 
 def early_title_doubts(config: ExperimentConfig, plan: Plan) -> list[Doubt]:

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.figures.tables.source import Source
     from quorumlab.sim_core.figures.tables.table import FigureTable
 
-MERGED = ("where", "titles")
+MERGED = ("where", "titles", "limits")
 """The arguments of `figure` that add to the fields of a study's figure, and do not replace them."""
 
 

@@ -52,7 +52,7 @@ if TYPE_CHECKING:
 
 def _given(**fields: Any) -> dict[str, Any]:
     """Return the fields of a description that have a value."""
-    given = {name: value for name, value in fields.items() if value}
+    given = {name: value for name, value in fields.items() if value or value is False}
     return given | {n: conditions_of(given[n]) for n in ("where", "relative_to") if n in given}
 
 
@@ -196,6 +196,8 @@ class Results(RunData, ResultCharts):
         estimator: str | None = None,
         errorbar: str | None = None,
         titles: Mapping[str, str] | None = None,
+        limits: Mapping[str, Sequence[float | None]] | None = None,
+        band: bool | None = None,
     ) -> alt.TopLevelMixin:
         """Return an Altair chart with a heading and tooltips. For a paper, use `figure`.
 
@@ -209,22 +211,24 @@ class Results(RunData, ResultCharts):
             y: The quantity to draw: an outcome, an expression, a series or a formula, or a list of
                 these.
             color: The factor or factors that determine the colour of each curve. If the study joins
-                several grids, `"part"` colours the curves by grid. In a heat map, `color` is the
-                factor whose values form the rows.
+                several grids, `"part"` colours the curves by grid. In a heat map or a contour,
+                `color` is the factor on the vertical axis, and `y` sets the colour.
             facet: A factor that splits the chart into panels, or two factors for the columns and
                 rows of panels.
             where: A filter on the points to draw, such as `{"tills": [2, 3]}`.
             relative_to: The factor values of a control, such as `{"tills": 1}`. The mean of each
                 point is divided by the mean of the control that agrees with it in the other
                 factors.
-            kind: `"line"`, `"bar"`, `"runs"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. The
-                default depends on the other arguments.
+            kind: `"line"`, `"bar"`, `"runs"`, `"heatmap"`, `"contour"`, `"box"`, `"ecdf"`,
+                `"hist"` or `"shares"`. The default depends on the other arguments.
             log: The axes with a logarithmic scale: `"x"`, `"y"`, `"both"` or `"none"`.
             estimator: What is computed over the runs of a point: `"mean"` (the default),
                 `"median"`, `"sd"` or `"rms"`.
             errorbar: `"ci"` for the 95 % interval (the default), `"sd"`, `"range"` or `"none"`.
             titles: Words in place of names, such as `{"wait": "Wait (min)"}`. The keys `"x"`, `"y"`
-                and `"color"` name the axes and the legend.
+                and `"color"` name the axes and the legend, and `"y=0.9"` draws a horizontal line.
+            limits: The ends of the axes, such as `{"y": [0, 1]}`. An end may be None.
+            band: Whether the intervals of a curve over a factor are a band.
 
         Raises:
             UserError: The chart, metric or factor does not exist. The message lists the valid
@@ -239,6 +243,7 @@ class Results(RunData, ResultCharts):
 
         fields = _given(x=x, color=color, facet=facet, where=where, relative_to=relative_to)
         fields |= _given(kind=kind, log=log, estimator=estimator, errorbar=errorbar, titles=titles)
+        fields |= _given(limits=limits, band=band)
         if not (metric or y or fields):
             return for_caller(self._chart_called(name))
         given = (
@@ -272,6 +277,8 @@ class Results(RunData, ResultCharts):
         estimator: str | None = None,
         errorbar: str | None = None,
         titles: Mapping[str, str] | None = None,
+        limits: Mapping[str, Sequence[float | None]] | None = None,
+        band: bool | None = None,
         ax: Axes | Sequence[Axes] | None = None,
     ) -> MatplotlibFigure:
         """Return a Matplotlib figure for a paper, which you can finish with Matplotlib's usual calls.
@@ -282,7 +289,7 @@ class Results(RunData, ResultCharts):
         Args:
             name: One of the study's `figures`, or if it has none, a default figure such as
                 `"outcomes"` or `"fit"`. The other arguments then replace its fields, except that
-                `where` and `titles` add to them. If that figure is a function, it is called.
+                `where`, `titles` and `limits` add to them. If that figure is a function, it is called.
             x: As in `plot`.
             y: As in `plot`.
             color: As in `plot`.
@@ -294,6 +301,8 @@ class Results(RunData, ResultCharts):
             estimator: As in `plot`.
             errorbar: As in `plot`.
             titles: As in `plot`. A title may have formulas, as in `"Wait $W_q$"`.
+            limits: As in `plot`.
+            band: As in `plot`.
             ax: Your own axes to draw on, or one for each panel. Their figure is returned.
 
         Raises:
@@ -307,6 +316,7 @@ class Results(RunData, ResultCharts):
         """
         fields = _given(x=x, y=y, color=color, facet=facet, where=where, relative_to=relative_to)
         fields |= _given(kind=kind, log=log, estimator=estimator, errorbar=errorbar, titles=titles)
+        fields |= _given(limits=limits, band=band)
         return self._figure(name, fields, ax)
 
     @property

@@ -35,7 +35,7 @@ from quorumlab.sim_core.figures.charts.view_parts import (
 )
 from quorumlab.sim_core.figures.colours import palette
 from quorumlab.sim_core.figures.tables.axes import Axis, has_axis
-from quorumlab.sim_core.figures.tables.finite import finite
+from quorumlab.sim_core.figures.tables.finite import finite, is_lost
 from quorumlab.sim_core.figures.tables.over_factors import MAX_DOTS
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.settings.figures import STEP
@@ -77,6 +77,8 @@ class Encodings:
         """The rows of the table, with the chart's fields."""
         table = self.table
         parts = [self._of_estimates()] if len(table.rows) else []
+        if table.contours is not None:
+            return pd.concat([*parts, self._corners(table.contours.lines)], ignore_index=True)
         if table.run_rows is None:
             return parts[0]
         runs = self._fields(table.run_rows).drop(columns=["low", "high"])
@@ -88,6 +90,15 @@ class Encodings:
             runs["has_no_line"] = is_alone
         runs["runs"] = pd.Series([list[float]()] * len(runs), dtype=object)
         return pd.concat([*parts, runs.assign(**{IS_SINGLE_RUN: True})], ignore_index=True)
+
+    def _corners(self, lines: pd.DataFrame) -> pd.DataFrame:
+        """Return the corners of contours, with the fields of their panels."""
+        corners = self._fields(lines.assign(entry=0, is_pooled=False, is_neutral=False))
+        of_lines = corners.groupby("line")
+        order = of_lines.cumcount()
+        return corners.assign(
+            corner=order, is_middle=order == of_lines["line"].transform("size") // 2
+        )
 
     def _fields(self, rows: pd.DataFrame) -> pd.DataFrame:
         table = self.table
@@ -181,12 +192,12 @@ class Encodings:
         if table.kind in ("bars", "areas"):
             data["share"] = data["mean"]
         if "lost" in data:  # the control of a ratio may be what is missing
-            data["lost"] = data["lost"].where(data["mean"].notna(), data["lost"].clip(lower=1))
+            data["lost"] = np.maximum(data["lost"], is_lost(table.rows).to_numpy())
         if "q3" in data and table.kind == "courses":
             return self._with_intervals(data, table.y_axis, "q1", "q3")
         if table.kind == "curves" and "runs" not in data:
             return data.assign(runs=pd.Series([list[float]()] * len(data), dtype=object))
-        if table.kind == "ecdf":
+        if table.is_distribution:
             return data.rename(columns={"mean": "value"})
         if table.kind == "boxes":
             return data.rename(columns={"mean": "median"})
@@ -277,7 +288,7 @@ class Encodings:
             entry_colours = [
                 GREY if entry.is_theory else next(colours) for entry in self.table.entries
             ]
-            has_lines = self.table.kind in ("courses", "ecdf") or self.template == "curves"
+            has_lines = self.table.kind in ("courses", "ecdf", "hist") or self.template == "curves"
             return styles | {"color": self.by_entry(entry_colours, LEGEND if has_lines else DOTS)}
         return styles
 

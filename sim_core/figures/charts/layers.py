@@ -43,7 +43,9 @@ def layers_of(placed: Encodings) -> Spec:
     """Return the `layer` and the `transform` of a table's chart."""
     table = placed.table
     spec: Spec = {"layer": [], "transform": []}
-    if table.kind in LAYERS and len(table.rows):
+    if table.contours is not None:
+        spec["layer"] = _contours(placed)
+    elif table.kind in LAYERS and len(table.rows):
         spec["layer"] = LAYERS[table.kind](placed)
         spec["transform"] = view_parts.ROW_PER_RUN if table.kind == "boxes" else []
     elif len(table.rows):
@@ -58,7 +60,58 @@ def layers_of(placed: Encodings) -> Spec:
             for table_layer in layers
         ]
         layers = [*_single_runs(placed), *layers]
-    return spec | {"layer": layers}
+    if table.kind != "map" and any(
+        axis and axis.limits != (None, None) for axis in (table.x_axis, table.y_axis)
+    ):
+        layers = [each | {"mark": each["mark"] | {"clip": True}} for each in layers]
+    return spec | {"layer": [*layers, *_named_lines(table)]}
+
+
+def _named_lines(table: FigureTable) -> list[Spec]:
+    """Return the rule and the title of each named step and each horizontal line."""
+    once = {"aggregate": [{"op": "count", "as": "n"}]}
+    rule = {"type": "rule", "color": GREY, "strokeDash": [5, 3], "strokeWidth": 1}
+    text = {"type": "text", "color": INK, "align": "right", "baseline": "bottom", "dy": -3}
+    layers = []
+    for channel, lines, at_end in (
+        ("x", table.named_steps, {"y": 0, "angle": 270}),
+        ("y", table.named_levels, {"x": "width"}),
+    ):
+        for place, words in lines:
+            position = {channel: {"datum": float(place), "type": "quantitative"}}
+            layers.append(layer(rule, once, **position))
+            layers.append(layer(text | at_end, once, text={"value": as_plain(words)}, **position))
+    return layers
+
+
+def _contours(placed: Encodings) -> list[Spec]:
+    """Return the points in their shades, and the contours, each with its level at its middle."""
+    table = placed.table
+    arrangement = table.arrangement
+    assert table.contours is not None
+    assert table.x_axis is not None
+    x = number_encoding(f"f{arrangement.x}", table.x_axis)
+    y = number_encoding(f"f{arrangement.colors[0]}", table.contours.rows_axis)
+    parts = view_parts.axis_parts(table.y_axis)
+    shades = {
+        "field": "shade",
+        "type": "quantitative",
+        "scale": parts["shades"],
+        "legend": parts["key"],
+    }
+    shades["title"] = as_plain(table.y_axis.title)
+    is_point = {"filter": "!isValid(datum.level)"}
+    tooltip = [*placed.tooltip, *value_tooltip("")]
+    dots = {"type": "circle", "size": 60, "opacity": 1}
+    corner = {"x": x | {"field": "x"}, "y": y | {"field": "y"}}
+    line = {"detail": {"field": "line", "type": "nominal"}, "order": {"field": "corner"}}
+    label = {"field": "level", "type": "quantitative", "format": "~g"}
+    return [
+        layer(dots, is_point, {"calculate": parts["shade"], "as": "shade"}, x=x, y=y, fill=shades, tooltip=tooltip),
+        layer({"type": "line", "color": INK, "strokeWidth": 1}, {"filter": "isValid(datum.level)"}, **corner, **line),
+        layer({"type": "text", "align": "left", "dx": 3, "dy": -6}, {"filter": "datum.is_middle"}, text=label, **corner),
+        layer(view_parts.CROSS, view_parts.IS_LOST, x=x, y=y),
+    ]  # fmt: skip
 
 
 def _from_template(placed: Encodings) -> Spec:
@@ -158,8 +211,10 @@ def _courses(placed: Encodings) -> list[Spec]:
 
 
 def _stack(placed: Encodings) -> Spec:
-    y = {"field": "bottom", "type": "quantitative", "title": "share", "scale": {"domain": [0, 1]}}
-    y["title"] = as_plain(placed.table.y_axis.name)
+    axis = placed.table.y_axis
+    ends = [usual if end is None else end for usual, end in enumerate(axis.limits)]
+    y = {"field": "bottom", "type": "quantitative", "scale": {"domain": ends}}
+    y["title"] = as_plain(axis.name)
     return {"y": y, "y2": {"field": "top"}, "color": _fills(placed)}
 
 
@@ -178,13 +233,40 @@ def _phases(placed: Encodings) -> list[Spec]:
     return [tiles, layer(view_parts.CROSS, view_parts.IS_LOST, **cell)]
 
 
+def _from_foot(field: str, axis: Axis) -> Spec:
+    """Return the encoding of the ends of bars."""
+    y = number_encoding(field, axis, padding=0)
+    if axis.scale == "log":
+        y["scale"].setdefault("domainMin", axis.least)
+    else:
+        y["scale"]["nice"] = axis.limits == (None, None)
+    return y
+
+
+def _hist(placed: Encodings) -> list[Spec]:
+    table = placed.table
+    assert table.x_axis is not None
+    numbers = (number_in_tooltip(name, name) for name in ("bin_low", "bin_high", "count", "share"))
+    bars = layer(
+        {"type": "rect", "fillOpacity": 0.4, "stroke": INK, "strokeWidth": 0.5},
+        {"filter": "datum.count > 0"},
+        x=number_encoding("bin_low", table.x_axis),
+        x2={"field": "bin_high"},
+        y=_from_foot("share", table.y_axis),
+        y2={"datum": table.y_axis.least},
+        color=placed.styles["color"],
+        strokeDash=placed.styles["dash"],
+        tooltip=[*placed.tooltip, *numbers],
+    )
+    return [bars]
+
+
 def _columns(placed: Encodings) -> list[Spec]:
     """Return bars side by side. If the colour belongs to a factor, the opacity tells the entries apart."""
     table = placed.table
     styles = placed.styles
     is_log = table.y_axis.scale == "log"
-    y = number_encoding("mean", table.y_axis, padding=0)
-    y["scale"] |= {"domainMin": table.y_axis.least} if is_log else {"nice": True}
+    y = _from_foot("mean", table.y_axis)
     offset = styles["offset"] and styles["offset"] | {"scale": {"paddingInner": 0.05}}
     if "domain" in styles["offset"].get("scale", {}):
         offset["scale"]["domain"] = styles["offset"]["scale"]["domain"]
@@ -298,7 +380,7 @@ def _ecdf(placed: Encodings) -> list[Spec]:
     curves = layer(
         {"type": "line", "interpolate": "step-after"},
         x=number_encoding("value", table.x_axis),
-        y={"field": "share", "type": "quantitative", "title": as_plain(table.y_axis.title)},
+        y=_from_foot("share", table.y_axis),
         order={"field": "share"},
         detail={"field": CURVE, "type": "nominal"},
         color=placed.styles["color"],
@@ -339,6 +421,7 @@ LAYERS: dict[str, Callable[[Encodings], list[Spec]]] = {
     "phases": _phases,
     "boxes": _boxes,
     "ecdf": _ecdf,
+    "hist": _hist,
     "pairs": _pairs,
 }
 """The layers of each kind that has no template."""

@@ -75,7 +75,7 @@ def _with_ticks_along_intervals(table: FigureTable) -> FigureTable:
 
 
 def _spanning(axis: Axis, numbers: pd.DataFrame) -> Axis:
-    if axis.scale != "log":
+    if axis.scale != "log" or axis.limits != (None, None):
         return axis
     drawn = numbers.to_numpy(float).clip(axis.least, axis.most).ravel()
     return replace(axis, ticks=number_axis("", drawn, is_log=True).ticks)

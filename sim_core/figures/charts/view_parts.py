@@ -126,7 +126,7 @@ TEMPLATES: dict[str, Spec] = {
         "transform": [{"calculate": "$shade", "as": "shade"}, {"calculate": "$is_labelled", "as": "has_number"}, {"joinaggregate": _ENDS}],
         "layer": [
             layer({"type": "rect", "color": GRID}, IS_LOST, **_CELL, tooltip="$tooltip"),
-            layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "shade", "type": "quantitative", "title": "$key_title", "scale": {"scheme": "viridis"}, "legend": "$key"}),
+            layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "shade", "type": "quantitative", "title": "$key_title", "scale": "$shades", "legend": "$key"}),
             layer({"type": "text", "fontSize": 11}, {"filter": "$is_labelled"}, **_CELL, tooltip="$tooltip", text={"field": "mean", "type": "quantitative", "format": "$format"}, color={"condition": _ON_LIGHT, "value": "white"}),
             layer(CROSS | {"dx": {"expr": "datum.has_number ? 15 : 0"}}, IS_LOST, **_CELL, tooltip="$tooltip"),
         ],
@@ -210,6 +210,9 @@ def ticks_of(axis: Axis) -> Spec:
 def number_encoding(field: str, axis: Axis, padding: int = 12) -> Spec:
     """Return the encoding of a field on an axis of numbers."""
     scale = scale_of(axis) | {"zero": axis.has_zero, "nice": False, "padding": padding}
+    ends = zip(("domainMin", "domainMax"), axis.limits, strict=True)
+    if limits := {name: end for name, end in ends if end is not None}:
+        scale |= limits | {"padding": 0}
     title = as_plain(axis.title)
     return {"field": field, "type": "quantitative", "title": title, "scale": scale, "axis": ticks_of(axis)}  # fmt: skip
 
@@ -227,21 +230,27 @@ def axis_parts(axis: Axis) -> Spec:
         legend |= _labelled(
             [_position(tick, axis) for tick in axis.ticks], [f"{tick:,g}" for tick in axis.ticks]
         )
+    ends = zip(("domainMin", "domainMax"), axis.limits, strict=True)
+    limits = {name: _position(end, axis) for name, end in ends if end is not None}
+    shade = POSITIONS[axis.scale].format(axis.linear_up_to)
+    for name, end in limits.items():
+        shade = f"{'max' if name == 'domainMin' else 'min'}({shade}, {end!r})"
     return {
         "axis": encoding["title"],
         "scale": encoding["scale"],
         "ticks": encoding["axis"],
-        "shade": f"isValid(datum.mean) ? {POSITIONS[axis.scale].format(axis.linear_up_to)} : null",
+        "shade": f"isValid(datum.mean) ? {shade} : null",
+        "shades": {"scheme": "viridis"} | limits,
         "key": GRADIENT | legend,
         "key_title": None if axis.scale == "linear" else "log scale",
     }
 
 
 def _position(value: float, axis: Axis) -> float:
-    """Return the position of a tick on a logarithmic scale, as `POSITIONS` does for a mean."""
+    """Return the position of a value on a scale, as `POSITIONS` does for a mean."""
     if axis.scale == "symlog":
         return math.copysign(math.log(1 + abs(value) / axis.linear_up_to), value)
-    return math.log(value)
+    return math.log(value) if axis.scale == "log" else value
 
 
 def _labelled(ticks: Sequence[float], texts: Sequence[str]) -> Spec:

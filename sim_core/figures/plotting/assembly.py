@@ -13,17 +13,23 @@ import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.cm import ScalarMappable
+from matplotlib.colors import BoundaryNorm
 from matplotlib.figure import Figure
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.plotting import panels, scales
+from quorumlab.sim_core.figures.plotting.contours import draw_contours
 from quorumlab.sim_core.figures.plotting.files import embed_fonts
 from quorumlab.sim_core.figures.plotting.keys import add_legend
 from quorumlab.sim_core.figures.plotting.lettering import characters_in, lettered
 from quorumlab.sim_core.figures.plotting.looks import Looks
 from quorumlab.sim_core.figures.plotting.maps import draw_map, shades_of
 from quorumlab.sim_core.figures.plotting.marks import Panel, trend_lines
-from quorumlab.sim_core.figures.plotting.named_steps import mark_named_steps, move_off_marks
+from quorumlab.sim_core.figures.plotting.named_lines import (
+    mark_named_levels,
+    mark_named_steps,
+    move_off_marks,
+)
 from quorumlab.sim_core.figures.plotting.panels import MAPS, MARGIN, Slot
 from quorumlab.sim_core.figures.plotting.read_marks import note_description
 from quorumlab.sim_core.figures.plotting.style import paper_style
@@ -31,6 +37,9 @@ from quorumlab.sim_core.figures.plotting.tick_numbers import use_plain_digits
 from quorumlab.sim_core.figures.tables.axes import Axis, factor_axis
 from quorumlab.sim_core.figures.tables.finite import finite
 from quorumlab.sim_core.figures.tables.table import FigureTable
+
+ARROWS = {(False, False): None, (True, False): "min", (False, True): "max", (True, True): "both"}
+"""The arrows of a colour bar, by whether values lie below and above its limits."""
 
 
 def figure_of(
@@ -171,7 +180,9 @@ def _draw_table(
             axes.sharey(all_axes[0])
         before = set(axes.get_children())
         rows = panels.rows_in(slot, table, table.rows)
-        if shades is not None:
+        if shades is not None and table.contours is not None:
+            draw_contours(axes, table, rows, shades, size)
+        elif shades is not None:
             draw_map(axes, looks, rows, shades, size)
         else:
             panel = _panel(axes, looks, size[0])
@@ -180,18 +191,23 @@ def _draw_table(
             if table.kind == "scatter":
                 trend_lines(panel, rows)
         mark_named_steps(axes, table, size[1])
+        mark_named_levels(axes, table, size[0])
         panels.label(axes, slot, table, slots, size)
         _keep_fonts(axes)
         new = [artist for artist in axes.get_children() if artist not in before]
         note_description(axes, whole, new)
     if shades is None:
         _set_limits(all_axes[0], table)
+        _apply_limits(all_axes, table)
         scales.fit_logarithmic_ticks(all_axes[0].yaxis, size[1])
         scales.fit_logarithmic_ticks(all_axes[0].xaxis, size[0])
     scales.keep_numbers_apart(all_axes[0].xaxis, size[0])
     height = size[1] * len({slot.row for slot in slots})
     if table.kind == "map" and shades is not None:
-        _add_colour_bar(figure, all_axes, shades, table.y_axis, height)
+        values = table.rows["value"]
+        is_cut = (values < shades.norm.vmin).any(), (values > shades.norm.vmax).any()
+        extend = None if table.contours else ARROWS[is_cut]
+        _add_colour_bar(figure, all_axes, shades, table.y_axis, height, extend)
     elif looks.shades is not None and table.arrangement.color is not None:
         _add_colour_bar(
             figure, all_axes, looks.shades, factor_axis(table.arrangement.color), height
@@ -228,11 +244,30 @@ def _set_limits(axes: Axes, table: FigureTable) -> None:
         axes.set_ylim(0, 1)
     elif axis.scale == "log":
         is_cut = table.shows_intervals and (table.rows["low"] < axis.least).any()
-        if table.kind == "columns" or is_cut:  # a cut interval must not seem to end
+        if table.kind in ("columns", "hist") or is_cut:  # a cut interval must not seem to end
             axes.set_ylim(bottom=axis.least)
+    elif table.kind == "hist":
+        axes.set_ylim(bottom=0)
     elif axis.has_zero:
         axes.update_datalim([(0, 0)], updatex=False)
         axes.autoscale_view()
+
+
+def _apply_limits(all_axes: Sequence[Axes], table: FigureTable) -> None:
+    """Set the limits that the figure asks for. A marker that lies on a limit stays whole."""
+    asked = {
+        f"{name}lim": axis.limits
+        for name, axis in (("x", table.x_axis), ("y", table.y_axis))
+        if axis is not None and axis.limits != (None, None)
+    }
+    all_axes[0].set(**asked)
+    for axes in all_axes if asked else ():
+        for line in (line for line in axes.lines if line.get_transform() == axes.transData):
+            x, y = np.transpose(line.get_xydata())
+            is_cut = Axis("", limits=axes.get_xlim()).is_outside(x)
+            is_cut |= Axis("", limits=axes.get_ylim()).is_outside(y)
+            if not is_cut.any():
+                line.set(clip_on=False, in_layout=False)
 
 
 def _keep_fonts(axes: Axes) -> None:
@@ -243,12 +278,22 @@ def _keep_fonts(axes: Axes) -> None:
 
 
 def _add_colour_bar(
-    figure: Figure, all_axes: Sequence[Axes], shades: ScalarMappable, axis: Axis, inches: float
+    figure: Figure,
+    all_axes: Sequence[Axes],
+    shades: ScalarMappable,
+    axis: Axis,
+    inches: float,
+    extend: str | None = None,
 ) -> None:
-    options: dict[str, Any] = {"pad": 0.03, "aspect": 11 * max(1.5, inches)}
+    options: dict[str, Any] = {"pad": 0.03, "aspect": 11 * max(1.5, inches), "extend": extend}
     bar = figure.colorbar(shades, ax=list(all_axes), **options)
     bar.set_label(lettered(axis.full_name, characters_in(inches - 0.3, "axes.labelsize")))
     bar.outline.set_linewidth(mpl.rcParams["axes.linewidth"])
     use_plain_digits(bar.ax.yaxis)
-    scales.set_ticks(bar.ax.yaxis, axis)
+    if isinstance(shades.norm, BoundaryNorm):
+        bar.set_ticks(
+            shades.norm.boundaries, labels=[*map(scales.plain_number, shades.norm.boundaries)]
+        )
+    else:
+        scales.set_ticks(bar.ax.yaxis, axis)
     _keep_fonts(bar.ax)

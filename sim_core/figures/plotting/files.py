@@ -23,7 +23,7 @@ from matplotlib.transforms import ScaledTranslation
 
 from quorumlab.sim_core.figures.plotting.fonts import TYPE_3, cff_fonts, font_settings
 from quorumlab.sim_core.figures.plotting.layout import frozen_layout
-from quorumlab.sim_core.figures.plotting.named_steps import LABEL
+from quorumlab.sim_core.figures.plotting.named_lines import LABEL
 from quorumlab.sim_core.text.escaping import printable
 
 SUFFIXES = (".svg", ".png", ".pdf")

@@ -67,12 +67,14 @@ class Looks:
         if table.kind == "curves" and arrangement.x is not None:
             is_only_runs = table.run_rows is not None and not len(table.rows)
             return arrangement.layout.factors[arrangement.x].is_number and not is_only_runs
-        return table.kind in ("courses", "ecdf") or ("place" in table.rows and len(table.rows) > 0)
+        return table.kind in ("courses", "ecdf", "hist") or (
+            "place" in table.rows and len(table.rows) > 0
+        )
 
     @cached_property
     def has_markers(self) -> bool:
         """Whether the marks have markers. Curves over time need them only if colour alone would differ."""
-        if self.table.kind in ("courses", "ecdf"):
+        if self.table.kind in ("courses", "ecdf", "hist"):
             are_for_colours = not self._is_ordered and len(self.table.rows) > 0
             return self._has_both and (are_for_colours or self._entries_need_markers)
         return self.table.kind not in FILLED
@@ -206,7 +208,8 @@ class Looks:
         is_joined = len(self.table.arrangement.colors) > 1
         is_alone = self._has_both and not (is_joined or isinstance(level, str))
         label = with_heading(factor, level) if is_alone else factor.label(level)
-        is_plain = self._is_ordered or self._has_both
+        are_shades_enough = self._is_ordered and self.table.kind != "hist"  # its outlines overlap
+        is_plain = are_shades_enough or self._has_both
         dashes = "-" if is_plain else self._dashes_of_colours[colour]
         has_marker = self.shades is None and not (self._has_both and self._entries_need_markers)
         marker = _marker(colour) if has_marker else "o"

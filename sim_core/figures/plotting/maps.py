@@ -15,7 +15,7 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.cm import ScalarMappable
 from matplotlib.collections import LineCollection
-from matplotlib.colors import ListedColormap, Normalize
+from matplotlib.colors import BoundaryNorm, ListedColormap, Normalize
 
 from quorumlab.sim_core.figures.plotting.crossings import draw_boundary
 from quorumlab.sim_core.figures.plotting.looks import NEUTRAL, Looks
@@ -27,6 +27,7 @@ from quorumlab.sim_core.figures.plotting.scales import (
     width_beside_labels,
 )
 from quorumlab.sim_core.figures.tables.axes import has_axis, number_axis
+from quorumlab.sim_core.figures.tables.finite import is_lost
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.results.events import Values
@@ -40,6 +41,9 @@ NARROWEST = 0.5
 
 def shades_of(table: FigureTable, looks: Looks) -> ScalarMappable:
     """Return the scale from the cells' numbers to colours. A category's number is the index of its entry."""
+    if table.contours is not None:
+        shades = mpl.colormaps[mpl.rcParams["image.cmap"]]
+        return ScalarMappable(BoundaryNorm(table.contours.levels, shades.N, extend="both"), shades)
     if table.kind == "map":
         norm = norm_of(table.y_axis, table.rows["value"].to_numpy())
         return ScalarMappable(norm, mpl.rcParams["image.cmap"])
@@ -77,11 +81,7 @@ def draw_map(
         width,
         ("x" in log,) if log else EITHER,
     )
-    across = arrangement.layout.codes[rows["cell"], arrangement.x]
-    down = arrangement.color_codes[rows["cell"]]
-    values = np.full((len(y), len(x)), np.nan)
-    numbers = rows["value"] if table.kind == "map" else rows["entry"]
-    values[down, across] = numbers.where(rows["value"].notna())
+    values = table.grid_of(rows, "value" if table.kind == "map" else "entry")
     for entry in range(len(table.entries) if table.kind == "phases" else 0):
         look = looks.of(0, entry)
         is_of_entry = values == entry
@@ -103,10 +103,19 @@ def draw_map(
         axes.set_ylim(y_edges[-1], y_edges[0])
     axes.grid(visible=False)
     axes.spines[:].set_visible(True)
-    is_lost = ((rows["missing"] > 0) | rows["value"].isna()).to_numpy()
-    if is_lost.any():
+    mark_lost_cells(axes, table, rows, x, y)
+
+
+def mark_lost_cells(
+    axes: Axes, table: FigureTable, rows: pd.DataFrame, x: Values, y: Values
+) -> None:
+    """Put a cross on each cell that lacks values. The factors' values stand at `x` and `y`."""
+    arrangement = table.arrangement
+    cells = rows["cell"][is_lost(rows)]
+    if len(cells):
         cross = {"color": NEUTRAL, "markeredgecolor": "white", "markeredgewidth": 0.4}
-        axes.plot(x[across[is_lost]], y[down[is_lost]], "X", markersize=5, **cross)
+        across = arrangement.layout.codes[cells, arrangement.x]
+        axes.plot(x[across], y[arrangement.color_codes[cells]], "X", markersize=5, **cross)
 
 
 def _draw_border(axes: Axes, x: Values, y: Values, is_above: Values) -> None:

@@ -23,6 +23,7 @@ from quorumlab.sim_core.figures.plotting.looks import (
     lightness_of,
     without_neighbour,
 )
+from quorumlab.sim_core.figures.tables.finite import is_lost
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.results.events import Values
 
@@ -66,8 +67,7 @@ class Panel:
             )
         mark_crossings(self.axes, self.looks, rows, self.places)
         if "missing" in rows and self.table.kind != "pairs":
-            is_lost = (rows["missing"] > 0) | rows["value"].isna()
-            x = np.unique(self.places[self._codes(rows[is_lost])])
+            x = np.unique(self.places[self._codes(rows[is_lost(rows)])])
             at_foot = self.axes.get_xaxis_transform()
             if len(x):
                 self.axes.plot(x, [0.03] * len(x), "x", color=NEUTRAL, transform=at_foot)
@@ -171,7 +171,7 @@ def _label(words: str) -> str:
 
 
 def _steps(table: FigureTable) -> dict[str, Any]:
-    return {"drawstyle": "steps-post"} if table.has_stairs or table.kind == "ecdf" else {}
+    return {"drawstyle": "steps-post"} if table.has_stairs or table.is_distribution else {}
 
 
 def _dots(axes: Axes, x: Any, y: Any, look: Look, size: float | None, opacity: float = 1) -> None:
@@ -221,7 +221,7 @@ def _curves(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
         _dots(panel.axes, np.repeat(x, sizes) + beside, runs, dots, size=2, opacity=opacity)
     if table.shows_intervals:
         low, high = panel.ends(rows)
-        if panel.looks.has_lines and len(panel.places) > MOST_ERROR_BARS:
+        if panel.looks.has_lines and (table.has_band or len(panel.places) > MOST_ERROR_BARS):
             _band(panel, x, low, high, look.color)
         else:
             _error_bars(panel.axes, x, low, high, look.color)
@@ -286,6 +286,17 @@ def _pairs(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
 
 def _ecdf(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
     _line(panel, rows["value"], rows["share"], curve.look, every=-(-len(rows) // 8))
+
+
+def _hist(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
+    """Draw the outline of the bins over a light fill, so that no histogram hides another."""
+    edges = [rows["bin_low"].iloc[0], *rows["bin_low"], *[rows["bin_high"].iloc[-1]] * 2]
+    shares = [0, *rows["share"], 0, 0]
+    opacity = 0.45 / len(panel.slots)
+    panel.axes.fill_between(
+        edges, shares, step="post", color=curve.look.color, alpha=opacity, linewidth=0
+    )
+    _line(panel, edges, shares, curve.look, every=-(-len(rows) // 8))
 
 
 def fill_of(look: Look) -> dict[str, Any]:
@@ -361,6 +372,7 @@ DRAW: dict[str, Callable[[Panel, pd.DataFrame, Curve], None]] = {
     "pairs": _pairs,
     "courses": _courses,
     "ecdf": _ecdf,
+    "hist": _hist,
     "columns": _columns,
     "bars": _bars,
     "areas": _areas,

@@ -54,10 +54,11 @@ def set_ticks(drawn: DrawnAxis, axis: Axis) -> None:
     if axis.ticks and not (are_powers and axis.scale == "log" and len(axis.ticks) > 1):
         drawn.set_major_locator(ticker.FixedLocator(axis.ticks))
         if not are_powers:
-            drawn.set_major_formatter(ticker.FuncFormatter(_plain_number))
+            drawn.set_major_formatter(ticker.FuncFormatter(plain_number))
 
 
-def _plain_number(value: float, _: Any = None) -> str:
+def plain_number(value: float, _: Any = None) -> str:
+    """Return the label of a tick or a contour."""
     return _with_minus(f"{value:.12g}")
 
 
@@ -65,6 +66,11 @@ def norm_of(axis: Axis, values: Values) -> colors.Normalize:
     """Return the scale from values to shades."""
     values = values[np.isfinite(values)]
     ends = {"vmin": values.min(), "vmax": values.max()} if len(values) else {"vmin": 1, "vmax": 2}
+    low, high = axis.limits
+    if low is not None:
+        ends = {"vmin": low, "vmax": max(ends["vmax"], low)}
+    if high is not None:
+        ends = {"vmin": min(ends["vmin"], high), "vmax": high}
     if axis.scale == "symlog":
         return colors.SymLogNorm(axis.linear_up_to, LINEAR_PART, **ends)
     return colors.LogNorm(**ends) if axis.scale == "log" else colors.Normalize(**ends)
@@ -242,7 +248,7 @@ def fit_logarithmic_ticks(drawn: DrawnAxis, inches: float) -> None:
     ticks = drawn.get_majorticklocs()
     scaled = drawn.get_transform().transform
     room = characters_in(inches, "xtick.labelsize") / np.ptp(scaled(drawn.get_view_interval()))
-    needed = 1 + max(len(_plain_number(tick)) for tick in ticks) if drawn.axis_name == "x" else 2.2
+    needed = 1 + max(len(plain_number(tick)) for tick in ticks) if drawn.axis_name == "x" else 2.2
     kept: list[float] = []
     for tick in sorted(ticks, key=abs):
         if all(room * np.ptp(scaled([tick, other])) >= needed for other in kept):

@@ -25,10 +25,11 @@ The order of events
 2. `values` resolves the entries.
 3. `entry_means` or `point_courses` computes the numbers of each cell, and `marks` averages cells into marks.
    `entry_means` passes plain tables, such as the `run_values`, to the statistics in `point_means`.
-   The module of the kind makes the rows: `over_factors`, `over_steps`, `over_outcome` or `distributions`.
+   The module of the kind makes the rows: `over_factors`, `over_steps`, `over_outcome`, `distributions` or `histograms`.
    `each_run` adds the rows of single runs. `observations` reads the values of a distribution,
    `running_means` adds series, and `step_formulas` moves the steps of a finished time course.
-4. `axes` chooses scales and ticks, and `wording` the words. The result is a `table.FigureTable`, from which
+4. `axes` chooses scales and ticks, and `wording` the words. `limits` fits the axes to the figure's fields,
+   and `contours` adds lines to a heat map. The result is a `table.FigureTable`, from which
    `captions` makes the caption.
 
 For example, `{x: dose, y: cases, relative_to: {dose: 0}}` for a sweep of `dose` and `size` divides the mean

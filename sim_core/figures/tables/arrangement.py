@@ -25,13 +25,14 @@ from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes, varying_axes
 from quorumlab.sim_core.runs.points.slices import in_words
+from quorumlab.sim_core.settings.figures import MAPS
 from quorumlab.sim_core.text.formatting import some
 
 MAX_PANELS = 12
 """The maximum number of values of one facet."""
 MAX_FACETS = 2
 MAX_TRENDS = 6
-WITHOUT_SPARE_COLOUR = ("heatmap", "shares")
+WITHOUT_SPARE_COLOUR = (*MAPS, "shares")
 
 
 @dataclass(frozen=True)
@@ -120,7 +121,7 @@ def arrange(
     drawn = _part_of(layout, cells)
     codes = drawn.codes
     varying = varying_axes(codes)
-    colors = [axis for axis in colors if axis in varying or kind == "heatmap"]
+    colors = [axis for axis in colors if axis in varying or kind in MAPS]
     panels = [axis for axis in panels if axis in varying]
     # A sample is balanced by chance.
     averaged = [

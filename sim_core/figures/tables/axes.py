@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 import numpy as np
-from numpy.typing import ArrayLike
+from numpy.typing import ArrayLike, NDArray
 
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.events import ROUNDING, Values
 from quorumlab.sim_core.settings.metrics.meanings import Metric
 from quorumlab.sim_core.text.escaping import printable
 
@@ -45,6 +45,23 @@ class Axis:
     """The heading, if the name is only a detail of it, such as "mean of the last 100 steps"."""
     is_titled: bool = False
     """Whether the name is a title from the study. Nothing is appended to such a title."""
+    limits: tuple[float | None, float | None] = (None, None)
+    """The ends that the figure asks for."""
+
+    def is_outside(self, values: Values) -> NDArray[np.bool_]:
+        """Return whether each value lies beyond the `limits`, by more than rounding."""
+        low, high = np.array(self.limits, dtype=float)  # None becomes NaN, which nothing passes
+        return np.asarray(
+            (values < low - ROUNDING * abs(low)) | (values > high + ROUNDING * abs(high))
+        )
+
+    def scaled(self, values: ArrayLike) -> Values:
+        """Return values as floats, and on the scale `log` as their logarithms."""
+        return np.log10(drawable(values)) if self.scale == "log" else drawable(values)
+
+    def unscaled(self, places: Values) -> Values:
+        """Return the values that `scaled` turns into these."""
+        return 10**places if self.scale == "log" else places
 
     @property
     def full_name(self) -> str:
@@ -119,7 +136,20 @@ def _beyond_zero(smallest: float, end: float, most: int) -> tuple[float, ...]:
     return _round_numbers(min(smallest, end / 4), end, most)
 
 
-def _round_numbers(low: float, high: float, most: int = MOST_TICKS) -> tuple[float, ...]:
+def round_values(low: float, high: float, fewest: int, *, is_log: bool) -> tuple[float, ...]:
+    """Return round numbers that divide a range about evenly on its scale.
+
+    >>> round_values(0.03, 0.64, 6, is_log=False)
+    (0.1, 0.2, 0.3, 0.4, 0.5, 0.6)
+    """
+    if is_log:
+        return _round_numbers(low, high, 2 * fewest, fewest - 2)
+    return _even_steps(low, high, fewest)
+
+
+def _round_numbers(
+    low: float, high: float, most: int = MOST_TICKS, fewest: int = FEWEST_TICKS
+) -> tuple[float, ...]:
     """Return powers of ten between two positive numbers, or finer ticks if these are too few.
 
     >>> _round_numbers(0.5, 700), _round_numbers(3, 40), _round_numbers(3, 4)
@@ -129,19 +159,19 @@ def _round_numbers(low: float, high: float, most: int = MOST_TICKS) -> tuple[flo
     for digits in ((1,), (1, 2, 5), range(1, 10)):
         numbers = [float(f"{digit}e{power}") for power in powers for digit in digits]
         ticks = [number for number in numbers if low <= number <= high]
-        if len(ticks) >= FEWEST_TICKS:
+        if len(ticks) >= fewest:
             return tuple(ticks[:: math.ceil(len(ticks) / most)])
-    return _even_steps(low, high)
+    return _even_steps(low, high, fewest)
 
 
-def _even_steps(low: float, high: float) -> tuple[float, ...]:
+def _even_steps(low: float, high: float, fewest: int) -> tuple[float, ...]:
     """Return the ticks of a range that is so narrow that its scale is almost linear."""
     if math.isclose(low, high, rel_tol=1e-4):  # the labels have six digits
         return (low,)
     power = math.floor(math.log10(high - low))
-    for step in (digit * 10.0 ** (power - 1) for digit in (20, 10, 5, 2)):
+    for step in (digit * 10.0 ** (power - 1) for digit in (20, 10, 5, 2, 1)):
         multiples = range(math.ceil(low / step), math.floor(high / step) + 1)
-        if len(multiples) >= FEWEST_TICKS:
+        if len(multiples) >= fewest:
             break
     return tuple(float(f"{multiple * step:.12g}") for multiple in multiples)
 

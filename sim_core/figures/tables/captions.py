@@ -40,7 +40,7 @@ def _what(tables: Sequence[FigureTable]) -> str:
     factors = arrangement.layout.factors
     words = _joined(map(_quantities, tables))
     across = [] if arrangement.x is None else [factors[arrangement.x].heading]
-    if not across and first.x_axis is not None and first.kind != "ecdf":
+    if not across and first.x_axis is not None and not first.is_distribution:
         across = [first.x_axis.full_name]
     groups = [] if arrangement.color is None else [arrangement.color.heading]
     if first.kind in ("map", "phases"):
@@ -55,7 +55,7 @@ def _what(tables: Sequence[FigureTable]) -> str:
 
 
 def _quantities(table: FigureTable) -> str:
-    axis = table.x_axis if table.kind == "ecdf" else table.y_axis
+    axis = table.x_axis if table.is_distribution else table.y_axis
     assert axis is not None
     theories = [entry.label for entry in table.entries if entry.is_theory]
     results = [entry.label for entry in table.entries if not entry.is_theory]
@@ -89,6 +89,8 @@ def _on_scales(table: FigureTable) -> list[str]:
         axes = {"vertical axis": table.y_axis}
         if table.x_axis is not None and table.kind != "columns":
             axes = {"horizontal axis": table.x_axis, **axes}
+    elif table.contours is not None and table.x_axis is not None:
+        axes |= {"horizontal axis": table.x_axis, "vertical axis": table.contours.rows_axis}
     clauses = [
         f"the {name} is logarithmic" + (", but linear near 0" if axis.scale == "symlog" else "")
         for name, axis in axes.items()

@@ -35,11 +35,11 @@ OBSERVATIONS = "observations"
 
 def boxes(subject: Subject) -> FigureTable:
     """Return a box for each mark: `value` is the median, and `low` and `high` are the whiskers' ends."""
-    runs, words, extra_notes = _runs(subject)
-    noun = _noun(subject)
+    runs, words, extra_notes = pooled_observations(subject)
+    noun = noun_of(subject)
     box_rows = []
     sizes = []
-    for cell, _, values, n_runs in _of_marks(subject, runs):
+    for cell, _, values, n_runs in of_marks(subject, runs):
         q1, median, q3 = percentiles_of(values[:, np.newaxis], [25, 50, 75])[:, 0]
         if is_infinite([q1, q3]).any():
             is_near = np.ones(len(values), dtype=bool)
@@ -63,7 +63,7 @@ def boxes(subject: Subject) -> FigureTable:
     if noun == OBSERVATIONS:
         rows[OBSERVATIONS] = sizes
     axis = values_axis(subject, runs["value"].to_numpy(), is_log="y" in subject.log)
-    on_marks = [f"quartiles and median of the {noun}{_pooled(subject)}", subject.on_apart("box")]
+    on_marks = [f"quartiles and median of the {noun}{on_pooling(subject)}", subject.on_apart("box")]
     notes = subject.all_notes([*on_marks, *words], *extra_notes)
     return FigureTable(
         "boxes", rows, subject.arrangement, subject.entries, axis, subject.heading, notes
@@ -76,10 +76,10 @@ def cumulative(subject: Subject) -> FigureTable:
     Raises:
         UserError: No run has a finite value.
     """
-    runs, words, extra_notes = _runs(subject)
-    noun = _noun(subject)
+    runs, words, extra_notes = pooled_observations(subject)
+    noun = noun_of(subject)
     parts = []
-    for cell, entry, values, n_runs in _of_marks(subject, runs):
+    for cell, entry, values, n_runs in of_marks(subject, runs):
         on_axis = values[~is_infinite(values)]
         if len(on_axis) < len(values):
             extra_notes[f"infinite {noun} count in the shares, but have no place on the axis"] = (
@@ -108,7 +108,7 @@ def cumulative(subject: Subject) -> FigureTable:
             f"no curve can be drawn, because {subject.heading} is infinite in all runs that have a "
             "value. Choose another y, or other points with `where`"
         )
-    on_marks = [f"distribution of the {noun}{_pooled(subject)}", subject.on_apart("curve")]
+    on_marks = [f"distribution of the {noun}{on_pooling(subject)}", subject.on_apart("curve")]
     return FigureTable(
         "ecdf",
         pd.concat(parts, ignore_index=True),
@@ -123,11 +123,12 @@ def cumulative(subject: Subject) -> FigureTable:
     )
 
 
-def _noun(subject: Subject) -> str:
+def noun_of(subject: Subject) -> str:
+    """Return what a distribution counts."""
     return OBSERVATIONS if any(lists_in(entry.name) for entry in subject.entries) else "runs"
 
 
-def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
+def pooled_observations(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     """Return `cell`, `entry`, `run` and `value` of each observation, notes on the run counts, and other notes.
 
     Raises:
@@ -172,7 +173,7 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
         )
     of_points = runs.groupby(["cell", "entry"])["run"]
     words = [runs_per_point(np.array(of_points.nunique()))]
-    if _noun(subject) == OBSERVATIONS:
+    if noun_of(subject) == OBSERVATIONS:
         ends = sorted({of_points.size().min(), of_points.size().max()})
         words.append(f"observations per point: {' to '.join(f'{end:,}' for end in ends)}")
     n_lacking = cells["label"].nunique() - len(with_values)
@@ -181,7 +182,7 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     return runs, words, extra_notes
 
 
-def _of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, Values, int]]:
+def of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, Values, int]]:
     """Yield a cell, the entry, the sorted values and the number of runs of each mark that has any."""
     arrangement = subject.arrangement
     cells = arrangement.first_cells[arrangement.marks[runs["cell"]]]
@@ -208,7 +209,8 @@ def _once_per_run(observations: pd.DataFrame) -> pd.DataFrame:
     return observations[observations["run"] == first_rows]
 
 
-def _pooled(subject: Subject) -> str:
+def on_pooling(subject: Subject) -> str:
+    """Return the words for the factors whose points a mark pools, if there are any."""
     arrangement = subject.arrangement
     return (
         f", pooled over {arrangement.names(arrangement.averaged)}"

@@ -20,6 +20,7 @@ from quorumlab.sim_core.results.series.running_sums import Flags
 
 MARKS = (("value",), ("x",), ("trend",), ("low", "high"), ("q1", "q3"), ("x_low", "x_high"))
 """The columns of each mark. An error bar or a band needs both its ends."""
+IS_ZERO = "is_zero"
 INFINITE = (
     "infinite runs count, but a mark or an error bar that is infinite has no place on the axis"
 )
@@ -36,13 +37,34 @@ def on_infinity(rows: pd.DataFrame) -> list[str]:
 
 
 def finite(table: FigureTable) -> FigureTable:
-    """Return a table with gaps in place of its infinite marks."""
+    """Return a table with gaps in place of its infinite marks, and of zeros on the scale `log`."""
+    hides_zeros = table.y_axis.scale == "log" and not table.is_distribution
+    drawn = _without_zeros if hides_zeros else finite_rows
     runs = table.run_rows
     if runs is not None:
-        runs = finite_rows(runs)
+        runs = drawn(runs)
         if table.kind != "courses":  # only a line has gaps
             runs = runs.dropna(subset=[name for name in ("x", "value") if name in runs])
-    return replace(table, rows=finite_rows(table.rows), run_rows=runs)
+    return replace(table, rows=drawn(table.rows), run_rows=runs)
+
+
+def _without_zeros(rows: pd.DataFrame) -> pd.DataFrame:
+    """Return the `finite_rows` with gaps for values of 0. Their flag tells them from missing values."""
+    rows = finite_rows(rows).copy()
+    if "single_runs" in rows:
+        rows["single_runs"] = rows["single_runs"].map(lambda runs: [run for run in runs if run])
+    if "trend" in rows:
+        rows["trend"] = rows["trend"].replace(0, np.nan)
+    is_zero = rows["value"] == 0
+    if is_zero.any():
+        rows.loc[is_zero, rows.columns.intersection(["value", "low", "high", "q1", "q3"])] = np.nan
+        rows[IS_ZERO] = is_zero
+    return rows
+
+
+def is_lost(rows: pd.DataFrame) -> pd.Series[bool]:
+    """Return which rows of a `finite` table need a cross, since values are missing."""
+    return (rows["missing"] > 0) | (rows["value"].isna() & np.logical_not(rows.get(IS_ZERO, False)))
 
 
 def _has_infinity(rows: pd.DataFrame) -> bool:

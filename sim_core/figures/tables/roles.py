@@ -34,13 +34,14 @@ from quorumlab.sim_core.runs.points.slices import (
     is_in_slice,
     selected,
 )
-from quorumlab.sim_core.settings.figures import STEP, Figure
+from quorumlab.sim_core.settings.figures import MAPS, STEP, Figure
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known, similar_names
 
 POINT = "point"
 OUTCOME = "outcome"
 """As a facet, it gives each value of `y` its own panel and axis."""
+ROLES_IN_MAPS = "In a heat map or a contour, x and color are the two factors, and y is the result"
 Settings = Mapping[str, Mapping[str, Any]]
 """The `settings_of_point` by label."""
 
@@ -93,7 +94,7 @@ def arrangement_of(
     chosen = [_in_parts(point, figure.where, settings) for point in points if point.label in labels]
     across = [figure.x] if x_is_factor and figure.x else []
     asked = [*across, *figure.color, *figure.facet]
-    _expect_factors(asked, settings, figure)
+    expect_factors(asked, settings, figure)
     names = list(map(plain_name, asked))
     if len(set(names)) < len(names):
         raise UserError("x, color and facet need different factors")
@@ -116,7 +117,7 @@ def arrangement_of(
                 f"facet: {layout.factors[axis].name} has more than {MAX_PANELS} values. Use it as "
                 "x or color"
             )
-    if figure.kind == "heatmap" and across and not (colors and layout.is_grid):
+    if figure.kind in MAPS and across and not (colors and layout.is_grid):
         raise UserError(
             "a heat map needs a grid of points. Set color to the factor that forms the rows"
         )
@@ -176,15 +177,27 @@ def _unmixable_parts(
     return "" if is_one else layout.of_parts.name
 
 
-def _expect_factors(names: Sequence[str], settings: Settings, figure: Figure) -> None:
-    unknown = [name for name in names if not is_factor(name, settings)]
+def expect_factors(
+    names: Sequence[str], settings: Settings, figure: Figure, columns: Sequence[str] = ()
+) -> None:
+    """Check that some names of a figure are factors. The `columns` of `within` will become factors.
+
+    Raises:
+        UserError: A name is unknown.
+    """
+    endings = {column.rpartition(".")[2] for column in columns}
+    unknown = [
+        name
+        for name in names
+        if not (is_factor(name, settings) or name.rpartition(".")[2] in endings)
+    ]
     if not unknown:
         return
     try:
-        expect_known("factor", unknown, [*factor_names(settings), POINT])
+        expect_known("factor", unknown, [*factor_names(settings), *columns, POINT])
     except UserError as error:
-        if figure.kind == "heatmap":
-            advice = "In a heat map, x and color are the two factors, and y is the result"
+        if figure.kind in MAPS:
+            advice = ROLES_IN_MAPS
         elif unknown[0] == figure.x and figure.kind in ("box", "bar"):
             advice = (
                 f"With kind: {figure.kind}, x is a factor, and no result or formula. To show other "

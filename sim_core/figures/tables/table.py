@@ -9,15 +9,16 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.figures.tables.arrangement import Arrangement
-from quorumlab.sim_core.figures.tables.axes import Axis
+from quorumlab.sim_core.figures.tables.axes import Axis, drawable
 from quorumlab.sim_core.inference.thresholds.crossings import Crossing
+from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.series.spans import extreme_steps
 
 Kind = Literal[
-    "curves", "map", "scatter", "columns", "bars", "phases", "boxes", "ecdf", "pairs", "courses", "areas"
+    "curves", "map", "scatter", "columns", "bars", "phases", "boxes", "ecdf", "hist", "pairs", "courses", "areas"
 ]  # fmt: skip
 """The type of the marks. `curves`, `map`, `scatter` and `columns` have estimates over a factor, and
-`bars` stacked shares. `phases` has the most frequent value of a category, `boxes` and `ecdf` the
+`bars` stacked shares. `phases` has the most frequent value of a category, `boxes`, `ecdf` and `hist` the
 distribution of runs, and `pairs` two estimates of each point. `courses` and `areas` are over time.
 """
 NUMBERS = ("value", "low", "high", "runs")
@@ -61,6 +62,16 @@ class CrossingMark(NamedTuple):
     """Whether its value is one of a heat map's vertical axis."""
     has_further_runs: bool
     """Whether it also rests on runs that the figure does not show, so that it may lie off its curve."""
+
+
+class Contours(NamedTuple):
+    """The lines of equal value that replace the cells of a `map`."""
+
+    levels: tuple[float, ...]
+    lines: pd.DataFrame
+    """A row for each corner: a `cell` of its panel, its `level`, its number of `line`, `x` and `y`."""
+    rows_axis: Axis
+    """The vertical axis, which has the factor of `color`."""
 
 
 @dataclass(frozen=True)
@@ -111,6 +122,26 @@ class FigureTable:
     """In a time course, the place and the title of each step that has one."""
     has_unit: bool = False
     """Whether the study gives the steps a unit of time."""
+    named_levels: tuple[tuple[float, str], ...] = ()
+    """The height and the title of each horizontal line."""
+    has_band: bool = False
+    """Whether the figure asks for a band in place of error bars."""
+    contours: Contours | None = None
+
+    @property
+    def is_distribution(self) -> bool:
+        """Whether the values are on the horizontal axis, and their shares on the vertical one."""
+        return self.kind in ("ecdf", "hist")
+
+    def grid_of(self, rows: pd.DataFrame, column: str = "value") -> Values:
+        """Return a column of one panel of a heat map as `[n_rows, n_columns]`, with NaN in its gaps."""
+        arrangement = self.arrangement
+        across = arrangement.layout.codes[:, arrangement.x]
+        down = arrangement.color_codes
+        grid = np.full((down.max() + 1, across.max() + 1), np.nan)
+        numbers = rows[column].where(rows["value"].notna())
+        grid[down[rows["cell"]], across[rows["cell"]]] = drawable(numbers)
+        return grid
 
     @property
     def factors(self) -> list[int]:
@@ -158,7 +189,18 @@ class FigureTable:
             leading_columns[f"parameters.{factor.name}" if is_taken else factor.name] = values
         if self.clock is not None:
             leading_columns[self.clock] = rows["place"]
-        return pd.DataFrame(leading_columns | columns, index=rows.index).reset_index(drop=True)
+        frame = pd.DataFrame(leading_columns | columns, index=rows.index).reset_index(drop=True)
+        if self.contours is None:
+            return frame
+        # A corner has the facets of its panel, and its own place as the values of the two factors.
+        x, y, *_ = frame
+        lines = self.contours.lines
+        of_cells = (
+            frame.set_index(rows["cell"]).loc[lines["cell"], :"outcome"].reset_index(drop=True)
+        )
+        of_cells[[x, y, "contour_level", "contour_line"]] = lines[["x", "y", "level", "line"]]
+        whole = {"runs": "Int64", "contour_line": "Int64"}
+        return pd.concat([frame, of_cells], ignore_index=True).astype(whole)
 
     def thinned(self, most_steps: int, most_rows: int) -> FigureTable:
         """Return time courses with fewer steps, for a picture that cannot show all. See `extreme_steps`."""

@@ -9,14 +9,17 @@ import numpy as np
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables import distributions, values
+from quorumlab.sim_core.figures.tables.contours import with_contours
 from quorumlab.sim_core.figures.tables.crossings import with_crossings
 from quorumlab.sim_core.figures.tables.each_run import with_dots
+from quorumlab.sim_core.figures.tables.histograms import histogram
+from quorumlab.sim_core.figures.tables.limits import with_limits, without_zeros
 from quorumlab.sim_core.figures.tables.marks import Subject
 from quorumlab.sim_core.figures.tables.observations import expect_no_bare_list
 from quorumlab.sim_core.figures.tables.over_factors import over_factors, phases, stacked_bars
 from quorumlab.sim_core.figures.tables.over_outcome import over_outcome, with_lines
 from quorumlab.sim_core.figures.tables.over_steps import TimeCourses
-from quorumlab.sim_core.figures.tables.placing import placed
+from quorumlab.sim_core.figures.tables.placing import expect_result_in_map, horizontal_lines, placed
 from quorumlab.sim_core.figures.tables.roles import POINT, is_factor, panels_of, with_full_names
 from quorumlab.sim_core.figures.tables.running_means import with_running_means
 from quorumlab.sim_core.figures.tables.source import Source
@@ -38,7 +41,14 @@ from quorumlab.sim_core.results.series.curves import series_behind
 from quorumlab.sim_core.results.series.steps import axes_of
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import factor_names, selected
-from quorumlab.sim_core.settings.figures import STEP, Figure
+from quorumlab.sim_core.settings.figures import (
+    ALONG_VALUES,
+    DISTRIBUTIONS,
+    MAPS,
+    STEP,
+    Figure,
+    Limits,
+)
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
@@ -57,6 +67,7 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
     )
     if figure.x is not None and not is_factor(figure.x, source.settings):
         figure = with_full_names(figure, source.settings, {*source.runs.names, *source.series})
+    expect_result_in_map(figure, source.settings)
     panels = panels_of(_with_defaults_of_kind(figure), source.settings)
     source = with_running_means(source, figure.y)
     if figure.x and figure.x != STEP and figure.is_over_steps:
@@ -64,15 +75,27 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
         tables = [over_formula(each, figure.x, source, is_log="x" in figure.log) for each in tables]
     else:
         tables = _tables(panels, source)
-    pairs = zip(tables, panels, strict=True)
-    return [
-        with_crossings(with_words(table, panel, source), panel, source) for table, panel in pairs
-    ]
+    return [_finished(table, panel, source) for table, panel in zip(tables, panels, strict=True)]
+
+
+def _finished(table: FigureTable, figure: Figure, source: Source) -> FigureTable:
+    """Return a table with the words, the limits and the further marks that its figure asks for."""
+    if figure.band and table.kind not in ("curves", "courses"):
+        raise UserError(
+            f"band needs a curve over a factor, but {figure.x} is a result. Leave band out"
+        )
+    table = replace(with_words(table, figure, source), has_band=figure.band)
+    table = with_crossings(table, figure, source)
+    if "y" in figure.log:
+        table = without_zeros(table)
+    table = with_limits(table, figure.limits, horizontal_lines(figure, source.settings))
+    return with_contours(table) if figure.kind == "contour" else table
 
 
 def _with_defaults_of_kind(figure: Figure) -> Figure:
-    """Return a figure with the estimate that its kind implies. Bars get no dots, and runs no bands."""
-    if figure.kind == "bar" and figure.errorbar is None:
+    """Return a figure with the estimate that its kind implies. Bars and bands get no dots, and runs no bands."""
+    has_band = figure.band and not figure.is_over_steps
+    if (figure.kind == "bar" or has_band) and figure.errorbar is None:
         return figure.model_copy(update={"errorbar": "ci"})
     if figure.kind == "runs" and figure.estimator is not None and figure.errorbar is None:
         return figure.model_copy(update={"errorbar": "none"})
@@ -109,10 +132,12 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     if is_category and is_bare and figure.kind is None:
         figure = figure.model_copy(update={"kind": "shares"})
     has_phases = is_category and figure.kind == "heatmap"
-    if has_phases and (figure.relative_to or figure.has_log or figure.estimator):
+    if has_phases and (
+        figure.relative_to or figure.has_log or figure.estimator or figure.limits != Limits()
+    ):
         raise UserError(
             f"a heat map of the category {category} shows its most frequent value, so it has no "
-            f"estimator, relative_to or log. To map the share of one value, use y: {entries[0].name}"
+            f"estimator, relative_to, log or limits. To map the share of one value, use y: {entries[0].name}"
         )
     if not has_phases:
         _expect_suitable(figure, entries, is_of_category=category is not None)
@@ -131,7 +156,7 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     entries = [
         entry._replace(is_theory=values.is_theory(entry.name, source.finished)) for entry in entries
     ]
-    for entry in entries if figure.kind in ("box", "ecdf") else ():
+    for entry in entries if figure.kind in DISTRIBUTIONS else ():
         expect_no_bare_list(entry.name, source)
     results = [entry.name for entry in entries if not entry.is_theory]
     if not results:
@@ -140,7 +165,7 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
             "is computed from the settings alone. Draw it beside a result, and without "
             f"`facet: outcome`. The results are {some([*dict.fromkeys(source.outcomes)])}"
         )
-    names = [entry.name for entry in entries] if figure.kind == "ecdf" else results
+    names = [entry.name for entry in entries] if figure.kind in ALONG_VALUES else results
     of_lists = [name for name in names if lists_in(name)]
     results = [name for name in results if name not in of_lists]
     of_runs = [name for name in names if name not in of_lists]
@@ -150,7 +175,7 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     drawn = runs.of_points(labels)
     if not of_lists and all(np.isnan(drawn.values(name)).all() for name in results):
         raise UserError(f"no run of these points has a value of {title}")
-    if figure.kind in ("box", "ecdf") or figure.estimator == "median":
+    if figure.kind in DISTRIBUTIONS or figure.estimator == "median":
         runs = with_unreached_as_infinite(runs, [*across, *results])
     notes = tuple(
         values.what_it_is(name, runs, source.is_last_value) for name in (*across, *results)
@@ -181,9 +206,11 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
         return distributions.boxes(subject)
     if figure.kind == "ecdf":
         return distributions.cumulative(subject)
+    if figure.kind == "hist":
+        return histogram(subject, figure.limits.x)
     if figure.kind == "shares":
         return stacked_bars(subject, is_whole=is_whole)
-    if figure.kind == "heatmap":
+    if figure.kind in MAPS:
         return phases(subject) if has_phases else over_factors(subject, "map")
     return over_factors(subject, "curves" if arrangement.layout.is_grid else "scatter")
 
@@ -208,15 +235,15 @@ def _expect_suitable(figure: Figure, entries: Sequence[Entry], *, is_of_category
             "list of several metrics, to a category (a result that is a string or an enum), or to "
             "an attribute that holds each agent's state"
         )
-    if figure.kind in ("heatmap", "box") and len(entries) > 1:
+    if figure.kind in (*MAPS, "box") and len(entries) > 1:
         names = [entry.name for entry in entries]
         raise UserError(f"kind: {figure.kind} draws one y. Choose one of {some(names)}")
 
 
 def _with_default_axes(figure: Figure, source: Source, metric: str) -> Figure:
     """Fill in a missing `x` and a heat map's rows with the strongest factors that have no role."""
-    needs_rows = figure.kind == "heatmap" and not figure.color
-    if figure.kind == "ecdf" or (figure.x and not needs_rows):
+    needs_rows = figure.kind in MAPS and not figure.color
+    if figure.kind in ALONG_VALUES or (figure.x and not needs_rows):
         return figure
     labels = set(selected(source.settings, figure.where))
     layout = layout_of([point for point in source.points if point.label in labels])

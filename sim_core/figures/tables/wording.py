@@ -3,7 +3,7 @@
 A picture for a paper has no heading, so its axis title must be self-contained. For example, `{y:
 wait, estimator: sd, relative_to: {tills: 1}}` has the axis "SD of Waiting time, relative to the
 control". A figure's own `titles` replace such a name as a whole: their keys `x`, `y` and `color`
-follow the fields of the same names. The exception is an `ecdf`, in which `x` and `y` are the
+follow the fields of the same names. In an `ecdf` or a `hist`, `x` and `y` are the
 horizontal and the vertical axis.
 """
 
@@ -145,7 +145,7 @@ def with_words(table: FigureTable, figure: Figure, source: Source) -> FigureTabl
     """Return a finished table with the words for its entries, and the figure's own titles of axes."""
     words = source.words
     titles = figure.titles
-    along = "x_axis" if table.kind == "ecdf" else "y_axis"
+    along = "x_axis" if table.is_distribution else "y_axis"
     axis: Axis = getattr(table, along)
     is_stack = table.kind in ("bars", "areas", "phases")
     entries = _titled_entries(table.entries, words, axis)

@@ -27,7 +27,7 @@ from quorumlab.flows.assembly.compose import compose_study
 from quorumlab.flows.deployed.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.figures.plotting.files import contents_of
-from quorumlab.sim_core.figures.plotting.named_steps import mark_named_steps, move_off_marks
+from quorumlab.sim_core.figures.plotting.named_lines import mark_named_steps, move_off_marks
 from quorumlab.sim_core.figures.plotting.read_marks import own_marks, tables_in
 from quorumlab.sim_core.text.math_titles import as_plain
 from tests.support.commands.inline import call

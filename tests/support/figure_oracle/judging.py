@@ -1,6 +1,7 @@
 """Compare a picture with the expected curves: each must be there, and nothing else may be."""
 
-from itertools import combinations, pairwise
+from dataclasses import replace
+from itertools import combinations, groupby, pairwise
 from typing import NamedTuple
 
 import numpy as np
@@ -21,6 +22,7 @@ class Mismatch(NamedTuple):
 
 def judge(picture, expected):
     """Return the mismatches of a picture's panels."""
+    expected = without_zeros(expected)
     found = []
     keys = list({str(curve.panel): curve.panel for curve in expected.curves}.values())
     seen = []
@@ -45,6 +47,37 @@ def judge(picture, expected):
         if curve.has_values and curve.panel not in seen
     ]
     return list(dict.fromkeys(found))
+
+
+def without_zeros(expected):
+    """With `log: y`, lines and dots have gaps at 0, unless the axis also has negative values."""
+    description = expected.description
+    if description.log not in ("y", "both") or description.form not in (
+        "line",
+        "course",
+        "scatter",
+    ):
+        return expected
+    values = [row["value"] for curve in expected.curves for run in curve.runs for row in run.rows]
+    values += [value for curve in expected.curves for value in curve.rows["value"]]
+    if any(value < 0 for value in values) or not any(0 < value < np.inf for value in values):
+        return expected
+
+    def with_gaps(curve):
+        is_zero = curve.rows["value"] == 0
+        columns = curve.rows.columns.intersection(["value", "low", "high", "q1", "q3"])
+        rows = curve.rows.assign(is_zero=is_zero, **curve.rows[columns].mask(is_zero))
+        if "dots" in rows:
+            rows["dots"] = rows["dots"].map(lambda dots: np.where(dots, dots, np.nan).ravel())
+        runs = [
+            run._replace(rows=list(rows))
+            for run in curve.runs
+            for is_drawn, rows in groupby(run.rows, lambda row: row["value"] != 0)
+            if is_drawn
+        ]
+        return replace(curve, rows=rows, runs=tuple(runs))
+
+    return replace(expected, curves=list(map(with_gaps, expected.curves)))
 
 
 def _heads(panel, key):
@@ -158,7 +191,11 @@ def _judge_crosses(curves, panel, expected):
     description = expected.description
     crosses = [mark for mark in panel.marks if mark.kind == "cross"]
     rows = [(curve, row) for curve in curves for row in curve.rows.to_dict("records") if "x" in row]
-    gaps = [(curve, row["x"]) for curve, row in rows if np.isnan(row["value"])]
+    gaps = [
+        (curve, row["x"])
+        for curve, row in rows
+        if np.isnan(row["value"]) and not row.get("is_zero")
+    ]
     if not description.has_estimate:
         with_runs = {
             (curve, run.rows[0]["x"]) for curve in curves for run in curve.runs if run.rows

@@ -31,14 +31,14 @@ def plot(
         Option(
             "--y",
             metavar="NAME",
-            help="The y axis: an outcome, expression, series or formula. Repeatable.",
+            help="The y axis: an outcome, expression, series or formula. In a heat map, the colour. Repeatable.",
         ),
     ] = None,
     color: Annotated[
         Repeated,
         Option(
             metavar="FACTOR",
-            help="Factor for the colours of curves, or for the rows of a heat map. Repeatable.",
+            help="Factor for the colours of curves, or for the vertical axis of a heat map. Repeatable.",
         ),
     ] = None,
     facet: Annotated[
@@ -62,7 +62,10 @@ def plot(
         ),
     ] = None,
     kind: Annotated[
-        str | None, Option(metavar="KIND", help="line, bar, runs, heatmap, box, ecdf or shares.")
+        str | None,
+        Option(
+            metavar="KIND", help="line, bar, runs, heatmap, contour, box, ecdf, hist or shares."
+        ),
     ] = None,
     log: Annotated[
         str | None, Option(metavar="AXIS", help="The logarithmic axes: x, y, both or none.")
@@ -103,9 +106,19 @@ def plot(
         Repeated,
         Option(
             metavar="'NAME: TITLE'",
-            help="Words for x, y, color, a factor, FACTOR=VALUE or a result. Repeatable.",
+            help="Words for x, y, color, a factor, FACTOR=VALUE or a result. y=0.9 draws a line. Repeatable.",
         ),
     ] = None,
+    limits: Annotated[
+        Repeated,
+        Option(
+            metavar="AXIS=LOW,HIGH",
+            help="The ends of x or y, as in y=0,1. One may be empty. Repeatable.",
+        ),
+    ] = None,
+    band: Annotated[
+        bool, Option("--band", help="Draw the intervals of a curve as a band.")
+    ] = False,
 ) -> None:
     """Draw one chart of an experiment, or of a table from any program.
 
@@ -125,6 +138,8 @@ def plot(
         "estimator": estimator,
         "errorbar": errorbar,
         "titles": command.parse_titles(titles or ()),
+        "limits": command.parse_limits(limits or ()),
+        "band": band,
     }
     figure = validated(Figure, fields | slices | more)
     file = command.chosen_file(output)

@@ -62,6 +62,24 @@ def parse_titles(words: Sequence[str]) -> dict[str, str]:
     return titles
 
 
+def parse_limits(words: Sequence[str]) -> dict[str, list[str | None]]:
+    """Return the field `limits` that the options `--limits` give.
+
+    >>> parse_limits(["y=0,1", "x=[,5]"])
+    {'y': ['0', '1'], 'x': [None, '5']}
+
+    Raises:
+        UserError: An option does not have an axis and two ends.
+    """
+    limits = {}
+    for word in words:
+        axis, _, ends = word.partition("=")
+        if ends.count(",") != 1:
+            raise UserError(f"--limits {word}: expected AXIS=LOW,HIGH, such as y=0,1 or y=0,")
+        limits[axis] = [end.strip() or None for end in ends.strip("[]").split(",")]
+    return limits
+
+
 def chosen_file(output: Path | None) -> Path:
     """Return the file to write. By default, choose a name that no existing file has.
 
@@ -199,7 +217,13 @@ def _as_options(figure: Figure) -> list[str]:
     options |= {"kind": [figure.kind], "log": [log]}
     options |= {"estimator": [figure.estimator], "errorbar": [figure.errorbar]}
     options["titles"] = [f"{name}: {title}" for name, title in figure.titles.items()]
-    return [f"--{flag}={value}" for flag, values in options.items() for value in values if value]
+    options["limits"] = [
+        f"{axis}={','.join('' if end is None else str(end) for end in ends)}"
+        for axis, ends in figure.limits
+        if ends != (None, None)
+    ]
+    words = [f"--{flag}={value}" for flag, values in options.items() for value in values if value]
+    return [*words, "--band"] if figure.band else words
 
 
 def write_chart(chart: Plotted, file: Path) -> list[str]:
