@@ -15,7 +15,7 @@ from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.settings.figures import Limits
 
-ZEROS = "values of 0 are left out"
+ZEROS = "values of 0 are not drawn"
 JOINED = ("curves", "courses", "scatter", "pairs")
 """The kinds whose lines would join a 0 to the other values."""
 

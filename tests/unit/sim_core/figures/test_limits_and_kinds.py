@@ -92,7 +92,7 @@ def test_logarithmic_axis_leaves_out_zeros(drawn):
     (line,) = axes.lines
     assert axes.get_yscale() == "log"
     assert line.get_ydata() == pytest.approx([np.nan, 1, 2], nan_ok=True)
-    assert "Values of 0 are left out" in caption_of(tables)
+    assert "Values of 0 are not drawn" in caption_of(tables)
     assert "×" not in words_in(svg_of(tables))
     assert tables[0].to_frame()["value"].tolist() == [0, 1, 2]
 
