@@ -44,7 +44,7 @@ def _of_axes(curves, panel, description):
 def _of_notes(curves, panel, expected):
     notes = panel.notes
     n_left_out = expected.layout.n_left_out
-    if bool(n_left_out) != bool(re.search("left out|not drawn|not shown", notes)):
+    if bool(n_left_out) != bool(re.search("left out|(?<!of 0 are )not drawn|not shown", notes)):
         yield "wrong note on left-out points", f"{n_left_out} are left out: {notes!r}"
     is_unbounded = any(np.any(curve.rows.get("is_unbounded", False) == 1) for curve in curves)
     has_note = re.search(r"from (0|zero)|near (0|zero)", notes)
