@@ -27,9 +27,10 @@ import numpy as np
 from quorumlab.sim_core.inference.selection import Race, Selection, race_of, select_best
 from quorumlab.sim_core.methods.history import of_each_point
 from quorumlab.sim_core.results.events import are_many, event_sizes, nonzero_ends
-from quorumlab.sim_core.results.means.intervals import Interval, interval
+from quorumlab.sim_core.results.means.intervals import Interval, interval, over_trials
 from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.runs import Runs, optional
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.settings.design import UntilConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
 
@@ -72,13 +73,15 @@ def _half_width(found: Interval) -> float | None:
 def stop_of(runs: Runs, until: UntilConfig) -> Stop:
     """Evaluate the stopping rule on those replicates of a point that have ended."""
     ended = runs[runs.has_ended]
+    trials = TrialNames(ended)
     intervals = {}
     for name in directed(until.metrics):
         numbers = np.where(ended.is_finished, ended.values(name), np.nan)
         values = optional(numbers)
         sizes = event_sizes({name: nonzero_ends(numbers)}, do_runs_differ=0 in numbers)
         has_values = has_mean(values, name, runs.meanings)
-        intervals[name] = interval(values if has_values else [], sizes.get(name))
+        of_runs = interval(values if has_values else [], sizes.get(name))
+        intervals[name] = over_trials(of_runs, ended, name, trials)
     return Stop(
         replicates=len(ended.finished),
         reached=all(is_narrow(found, until) for found in intervals.values()),

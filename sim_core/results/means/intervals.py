@@ -24,6 +24,7 @@ from quorumlab.sim_core.results.means.survivors import ended_values, has_mean
 from quorumlab.sim_core.results.records.categories import category_names
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.results.runs import Runs, positions
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.formatting import (
     LARGEST_PLAIN,
@@ -171,7 +172,7 @@ def in_words(found: Interval | None) -> str:
     size = max(abs(found.mean), found.half_width or 0.0)
     if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
         if found.is_lopsided:
-            return f"{found.mean:.4g} [{found.ci_low:.2g}, {found.ci_high:.2g}]"
+            return f"{found.mean:.4g} {_ends_in_words(found, 2)}"
         margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
         return f"{found.mean:.4g}{margin}"
     half_width = found.half_width or 0.0
@@ -183,8 +184,16 @@ def in_words(found: Interval | None) -> str:
     if found.ci_high is None:
         return text
     if found.is_lopsided:
-        return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
+        return f"{text} {_ends_in_words(found, digits)}"
     return f"{text} ± {half_width:,.{digits}f}"
+
+
+def _ends_in_words(found: Interval, digits_of_high: int) -> str:
+    """Return the ends of a lopsided interval. A narrow one, as from 0.9991 to 0.9995, gets more digits."""
+    assert found.mean is not None
+    narrowness = abs(found.mean) / found.half_width if found.half_width else 1.0
+    digits = max(2, math.ceil(math.log10(max(1.0, narrowness))) + 1)
+    return f"[{found.ci_low:.{digits}g}, {found.ci_high:.{max(digits_of_high, digits)}g}]"
 
 
 def mean_cell(found: Interval | None, *, with_count: bool) -> str:
@@ -214,6 +223,7 @@ def is_binary_metric(runs: Runs, name: str) -> bool:
     peaks = (courses[name].peak for courses in runs.courses if name in courses)
     return (
         meaning.is_share
+        or TrialNames(runs).expanded(name) is not None
         or _is_of_category(runs, name)
         or len(distinct) != 1
         or (are_events(peaks) and not replicates_differ(runs))
@@ -248,6 +258,7 @@ def point_intervals(
     has_draws = bool(runs) and all(runs.drawn)
     names = runs.names if names is None else names
     runs = per_draw(runs)
+    trials = TrialNames(runs)
     points: dict[str, dict[str, Interval]] = {label: {} for label in labels}
     for name in names:
         measured_runs = per_measurement(runs, name)
@@ -259,7 +270,15 @@ def point_intervals(
             point[name] = estimate(values, sizes.get(label))
             if point[name].n < len(values) and not has_mean(values, name, meanings):
                 point[name] = Interval(point[name].n, None, None, None, None)
+            elif trials.expanded(name) and label in runs.by_point:
+                point[name] = over_trials(point[name], runs.by_point[label], name, trials)
     return list(points.values())
+
+
+def over_trials(found: Interval, point: Runs, name: str, trials: TrialNames) -> Interval:
+    """Return the interval of a point's runs, or the exact one if the name is an event of their trials."""
+    ends = None if found.mean is None else trials.exact_ends(point.finished, name, 1 - CONFIDENCE)
+    return found if ends is None else replace(found, ci_low=ends[0], ci_high=ends[1])
 
 
 def central_range(values: Values, alpha: float = 0.05) -> tuple[float, float]:

@@ -15,7 +15,7 @@ from functools import cache, partial
 
 import numpy as np
 
-from quorumlab.sim_core.results.outcomes.formulas import plain_settings
+from quorumlab.sim_core.results.records.run_settings import plain_settings
 from quorumlab.sim_core.results.runs import Runs, optional
 from quorumlab.sim_core.settings.metrics.arithmetic import (
     FormulaError,
