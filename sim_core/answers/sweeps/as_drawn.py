@@ -43,7 +43,7 @@ from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import conditions_of, in_words, selected
-from quorumlab.sim_core.settings.figures import STEP
+from quorumlab.sim_core.settings.figures import ALONG_VALUES, MAPS, STEP
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
 from quorumlab.sim_core.settings.metrics.outcomes import Statistic
 
@@ -154,9 +154,9 @@ class _Viewer:
         taken = {*map(plain_name, (figure.x or "", *figure.color, *figure.facet))}
         names = (sweep.layout.factors[axis].name for axis in sweep.axes(*sweep.responses))
         free = (name for name in names if name not in taken)
-        if figure.x is None and (figure.kind == "box" or not drawing.is_distribution):
+        if figure.x is None and figure.kind not in ALONG_VALUES:
             figure = figure.model_copy(update={"x": next(free, POINT)})
-        if figure.kind == "heatmap" and not figure.color:
+        if figure.kind in MAPS and not figure.color:
             figure = figure.model_copy(update={"color": tuple(free)[:1]})
         if POINT in (figure.x, *figure.color, *figure.facet):
             return None

@@ -211,7 +211,14 @@ def test_single_curve_is_described_by_both_its_ends(model, x, more):
     first, last, *_ = (line for line in done.out.splitlines() if line.startswith("•"))
     assert "the first value of q is 92" in first
     assert re.search("(the last value of q|q at the last step) is 63", last)
-    assert ("The time axis is the model's year." in done.out) == (model == "clocked")
+
+
+def test_answer_names_the_clock_that_it_took_as_the_time_axis():
+    model = "def run(a=1, seed=0):\n    return [{'year': 2000 + k, 'v': a * k} for k in range(20)]"
+    study = "model: years.py:run\npoints: {grid: ['parameters.a=1,2,3']}"
+    write({"years.py": model, "conf/study/years.yaml": study})
+    done = attempt("+study=years", "experiment.name=years", "output.tables=true")
+    assert "The time axis is the model's year." in done.out
 
 
 def test_named_outcome_comes_before_the_others_of_its_figure():
