@@ -11,6 +11,7 @@ That has a new interpreter for every tenth model, and otherwise a fork of one th
 With `--numbas-key`, the key covers only what Numba's own does. Most models must then fail.
 """
 
+import atexit
 import json
 import os
 import random
@@ -264,11 +265,13 @@ def _has_content(file, text):
 
 @cache
 def _forking_interpreter():
-    """It ends with this process, when its input closes."""
+    """It ends when its input closes."""
     program = Path(__file__).with_name("compiled_by_hand.py")
-    return subprocess.Popen(
+    interpreter = subprocess.Popen(
         [sys.executable, "-BP", program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     )
+    atexit.register(interpreter.communicate)
+    return interpreter
 
 
 def by_hand(case, level, rate, seed, *, is_new_interpreter):
