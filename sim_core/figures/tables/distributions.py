@@ -17,7 +17,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.axes import Axis
 from quorumlab.sim_core.figures.tables.finite import is_infinite
 from quorumlab.sim_core.figures.tables.marks import ZERO_CONTROL, Subject, runs_per_point
-from quorumlab.sim_core.figures.tables.observations import SIMULATED, observations_of
+from quorumlab.sim_core.figures.tables.observations import SIMULATED, has_items, observations_of
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.figures.tables.wording import values_axis
 from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
@@ -125,7 +125,8 @@ def cumulative(subject: Subject) -> FigureTable:
 
 def noun_of(subject: Subject) -> str:
     """Return what a distribution counts."""
-    return OBSERVATIONS if any(lists_in(entry.name) for entry in subject.entries) else "runs"
+    has_many = any(has_items(entry.name, subject.source) for entry in subject.entries)
+    return OBSERVATIONS if has_many else "runs"
 
 
 def pooled_observations(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
