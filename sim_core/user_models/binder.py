@@ -11,6 +11,7 @@ If you let `complete` depend on the value of a parameter, exclude that parameter
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -122,7 +123,8 @@ class ExternalBinder(Binder):
         values = values | {"seed_is_given": values.get("experiment", {}).get("seeds") is not None}
         values.pop("trials_per_run", None)
         if (n_trials := values.get("experiment", {}).get("trials")) is not None:
-            values["trials_per_run"] = validated(ExperimentSection, {"trials": n_trials}).trials
+            with suppress(ConfigurationError):  # the whole configuration is validated later
+                values["trials_per_run"] = validated(ExperimentSection, {"trials": n_trials}).trials
         self.include(varied_functions(values))
         values = self._with_tied_steps(with_relative_reporters(values))
         section = completed_section(values)

@@ -243,6 +243,11 @@ def test_what_cannot_have_trials_is_refused_before_the_runs(by_hand, name, overr
         run(name, override)
 
 
+def test_no_trials_are_refused_under_the_name_of_the_setting(by_hand):
+    with pytest.raises(UserError, match=r"experiment\.trials: .* greater than or equal to 1"):
+        run("queue", trials=0)
+
+
 def test_the_built_in_model_has_no_trials(by_hand):
     with pytest.raises(UserError, match="needs a function of your own"):
         quorumlab.run(*QUICK, trials=5, workspace="workspace")
