@@ -29,6 +29,8 @@ from quorumlab.sim_core.runs.records.stored import (
 from quorumlab.sim_core.text.messages import listed, shown
 
 ARRAY = "array"
+ATTRIBUTES = "attributes"
+"""The table with the lists that a stepped model holds at its end, in one row."""
 MAPPED_BYTES = 2**24
 """A larger array is read from its file as it is used, so that all of them need not fit into memory.
 Smaller ones are loaded, because each mapped file stays open, and a process may open only so many."""
@@ -61,8 +63,8 @@ def arrays_frame(
     files = RunFiles(workspace)
     with many_reads():
         arrays = objects(
-            _stack(tables, parts[number])
-            if tables and number in parts
+            _stack(tables, parts[number], name)
+            if tables and number in parts and name not in arrays_of(runs.details[row])
             else _read(files, runs, row, name)
             for row, number in zip(rows.tolist(), runs.number[rows].tolist(), strict=True)
         )
@@ -73,22 +75,29 @@ def arrays_frame(
 
 
 def _nested_lists(workspace: Path, runs: Runs, name: str) -> RunTables | None:
-    """Return the tables of that name, if their only column holds lists."""
-    if not any(name in descriptions(details) for details in runs.details):
-        return None
-    tables = RunTables(workspace, runs, name)
-    is_nested = tables.schema.names[1:] == ["value"] and pa.types.is_list(tables.schema.types[1])
-    return tables if is_nested else None
+    """Return the tables of that name if their only column holds lists, or those with such an attribute."""
+    for table, column in ((name, "value"), (ATTRIBUTES, name)):
+        if any(table in descriptions(details) for details in runs.details):
+            tables = RunTables(workspace, runs, table)
+            columns = tables.schema.names[1:]
+            has_column = column in columns and (table == ATTRIBUTES or len(columns) == 1)
+            if has_column and pa.types.is_list(tables.schema.field(column).type):
+                return tables
+    return None
 
 
-def _stack(tables: RunTables, part: Part) -> NDArray[Any]:
+def _stack(tables: RunTables, part: Part, name: str) -> NDArray[Any]:
+    if tables.name == name:
+        lists = tables.read(part, ["value"])["value"].to_pylist()
+    else:
+        lists = tables.read(part, [name])[name].to_pylist()[0] or []
     try:
-        array = np.array(tables.read(part, ["value"])["value"].to_pylist())
+        array = np.array(lists)
     except ValueError:
         raise UserError(
-            f"{shown(tables.name)} is no array, because its lists differ in length "
+            f"{shown(name)} is no array, because its lists differ in length "
             f"in the run {part.run.run_id[:12]}",
-            subjects=(tables.name,),
+            subjects=(name,),
             advice=f"Read it with table({tables.name!r}), which has a row for each list",
         ) from None
     with suppress(TypeError, ValueError):  # a missing number becomes NaN

@@ -116,6 +116,7 @@ def test_members_of_any_collection_are_recorded_as_they_were():
     assert list(quorumlab.load("firms").table("abroad.firms")["price"]) == [7, 7, 7]
     assert list(quorumlab.load("firms").table("log")["price"]) == [20, 40, 80]
     assert quorumlab.load("firms").table("attributes")["map"][0].tolist() == [[0, 1], [2, 3]]
+    assert quorumlab.load("firms").arrays("map")["array"][0].tolist() == [[0, 1], [2, 3]]
 
 
 def test_attribute_that_no_member_has_is_named():
