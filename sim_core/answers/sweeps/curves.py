@@ -89,7 +89,8 @@ def _described(view: View, name: str, chart: Chart, axis: int, *, is_full: bool)
     own = response.effects[view.sweep.layout.axis(name)]
     partners = {other for e in response.shown if name in e.factors for other in e.factors} - {name}
     hidden_partners = partners & {factor.name for factor in averaged}
-    positions = chart.positions if axis == chart.roles[0] else np.arange(len(factors[axis].levels))
+    ranks = np.arange(len(factors[axis].levels), dtype=np.float64)
+    positions = chart.positions if axis == chart.roles[0] else ranks
     grouping = Grouping(
         response.column.alpha,
         has_effect=own.is_shown or own.unconfirmed is not None,
@@ -134,7 +135,7 @@ def on_best_values(view: View, descriptions: dict[str, Description | None]) -> I
         for curve in curves:
             by_best.setdefault(curve.best(column.sign, column.alpha), []).append(curve.where)
         best = list(by_best.items())
-        parts = []
+        parts: list[Clauses] = []
         for levels, places in best if len(best) <= MAX_BEST else (best[0], best[-1]):
             values = levels_in_words(words.factor, levels)
             name = words.factor.short_name

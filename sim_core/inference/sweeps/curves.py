@@ -166,7 +166,7 @@ class Curve:
         """Return the levels that the best mean does not beat. `sign` is 1 if higher is better."""
         gaps = self._means.differences(np.arange(len(self.codes)), (sign * self.values).argmax())
         is_beaten = gaps.p_of_each() / 2 < alpha / (len(self.codes) - 1)
-        return tuple(map(self.level, np.flatnonzero(~is_beaten)))
+        return tuple(map(self.level, np.flatnonzero(~is_beaten).tolist()))
 
 
 def curves_of(surface: Surface, chart: Chart, axis: int, others: Sequence[int]) -> list[Curve]:

@@ -258,6 +258,7 @@ def _claims_of(description, group, truths, tables):
     }
     if factor.is_number:
         lines = {where: line.sort_index() for where, line in lines.items()}
+    own_lines = lines
     if group.is_average:
         lines = dict.fromkeys(lines, _mean_line(list(lines.values())))
     sign = -1 if group.shape in ("falls", "dips") else 1
@@ -277,7 +278,7 @@ def _claims_of(description, group, truths, tables):
         yield "difference", any(np.ptp(line) > 1e-9 for line in signed)
     table = next((each for each in tables if each.to_frame().columns[0] == factor.name), None)
     for quote in group.quotes:
-        line = lines[quote.where]
+        line = own_lines[quote.where]
         if quote.level_from is not None:
             plateau = line.loc[quote.level_from :].to_numpy()
             yield "level", _is_level(plateau) and np.ptp(plateau) <= SLACK * np.ptp(line)
