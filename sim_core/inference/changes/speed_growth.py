@@ -32,6 +32,9 @@ class Growth:
         """Whether no single exponent fits all sizes."""
         low = self.last.ci_low
         high = self.last.ci_high
+        if self.last.sd == 0:  # all turns have the same slope
+            low = self.last.mean
+            high = self.last.mean
         mean = self.exponent.mean or 0.0
         return low is not None and high is not None and not low - BENT < mean < high + BENT
 

@@ -75,6 +75,13 @@ MODELS = """
         return {"size": [a, a + b, 1 / (a + b)]}
 
 
+    def training(rate=1, seed=0):
+        import random
+
+        noise = random.Random(seed).random
+        return {"log": [{"step": k, "loss": 5 * 0.3**k + rate * noise()} for k in range(40)]}
+
+
     def graph(n=100, p=0.1):
         return {"degree": n * p}
 """
@@ -257,3 +264,8 @@ def test_point_that_two_parts_share_is_on_both_curves(order):
         assert curves == [[10, 10, 10], [10, 20, 40]]
     ratios = done.plot(x="n", y="degree", where={"part": "dense"}, relative_to={"part": "sparse"})
     assert ratios.data["mean"].tolist() == [1, 2, 4]
+
+
+def test_default_window_of_whole_steps_starts_at_a_whole_step():
+    results = run("training", grid={"rate": [1, 2]}, replicates=3)
+    assert "the times from 20 on" in " ".join(str(results).split())
