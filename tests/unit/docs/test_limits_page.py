@@ -15,11 +15,13 @@ from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_process import protocol
 from quorumlab.sim_core.model_process.checkpoints import state_file
+from quorumlab.sim_core.model_process.kinds import trial_loop
 from quorumlab.sim_core.model_process.reading import categories, forms, kept_tables, parts, text
+from quorumlab.sim_core.model_process.trial_seeds import N_TRIAL_SEEDS
 from quorumlab.sim_core.runs import run_row
 from quorumlab.sim_core.runs.points import designs
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig
-from quorumlab.sim_core.settings.experiment import LimitsConfig
+from quorumlab.sim_core.settings.experiment import MAX_TRIALS, LimitsConfig
 from quorumlab.sim_core.settings.uncertainty import MAX_TABLE_CHARACTERS, MAX_TABLE_ROWS
 from quorumlab.sim_core.tables import cells, formats, sizes
 from quorumlab.sim_core.text import yaml_limits
@@ -69,6 +71,7 @@ def test_page_has_the_limits_of_the_code() -> None:
         "The time of a network's run": [LimitsConfig().max_seconds, model.MAX_FLOWS_PER_SECOND],
         "The memory of the networks that run at once": [dry_run.MAX_SMALL_NODES],
         "A table of traffic": [TableTraffic().max_mb],
+        "`experiment.trials`": [MAX_TRIALS, N_TRIAL_SEEDS, trial_loop.MAX_COLUMNS],
         "What a run prints": [text.MAX_TEXT_BYTES, MAX_PRINTED_BYTES],
         "The files that a failed run has written": [
             outputs.MAX_SMALL_BYTES,
