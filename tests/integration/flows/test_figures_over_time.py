@@ -267,5 +267,5 @@ def test_point_that_two_parts_share_is_on_both_curves(order):
 
 
 def test_default_window_of_whole_steps_starts_at_a_whole_step():
-    results = run("training", grid={"rate": [1, 2]}, replicates=3)
-    assert "the times from 20 on" in " ".join(str(results).split())
+    results = run("training", parameters={"rate": [1, 2]}, replicates=3)
+    assert "the times from 20 on" in " ".join(results.answer.split())

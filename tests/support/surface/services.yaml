@@ -69,7 +69,7 @@ mlflow:
       runs: [flipper, none]
       parents: [mine, mine]
       params: [adversary, simulation.nodes, started]
-      metrics: [messages_sent, messages_sent_ci_low, messages_sent_ci_high, steps/messages_sent]
+      metrics: [messages_sent, steps/messages_sent]
     - experiment: experiment
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'experiment'
       runs: [mine]

@@ -106,9 +106,10 @@ def test_a_point_is_a_run_with_means_curves_and_its_replicates(folder: Path) -> 
         logged = {key.removeprefix("Outcome/"): value for key, value in data.metrics.items()}
         assert point["metrics"]["messages_sent"]["sd"] == 0
         assert "messages_sent_ci_low" not in logged
-        lows = {name: logged[f"{name}_ci_low"] for name in means if f"{name}_ci_low" in logged}
-        assert lows
-        assert lows == {name: point["metrics"][name]["ci_low"] for name in lows}
+        for end in ("ci_low", "ci_high"):
+            ends = {name: logged[f"{name}_{end}"] for name in means if f"{name}_{end}" in logged}
+            assert ends
+            assert ends == {name: point["metrics"][name][end] for name in ends}
         assert len(client.get_metric_history(point["mlflow_run_id"], "steps/messages_sent")) == 10
         table = client.download_artifacts(point["mlflow_run_id"], "replicates.csv")
         assert len(Path(table).read_text().splitlines()) == 1 + 2
