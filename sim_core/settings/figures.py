@@ -238,12 +238,11 @@ def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
         is_log = figure.has_log if figure.kind == "ecdf" else axis in figure.log
         for name in figure.y:
             drawing = Drawing(
+                figure,
                 name,
                 STEP if figure.is_over_steps else figure.x,
                 factors,
                 is_log if figure.log else None,
-                figure.where,
-                figure.relative_to,
                 "median" if figure.kind == "box" else figure.estimator or "mean",
                 is_distribution=figure.kind in DISTRIBUTIONS,
             )
