@@ -65,7 +65,8 @@ def plain_number(value: float, _: Any = None) -> str:
 def norm_of(axis: Axis, values: Values) -> colors.Normalize:
     """Return the scale from values to shades."""
     values = values[np.isfinite(values)]
-    ends = {"vmin": values.min(), "vmax": values.max()} if len(values) else {"vmin": 1, "vmax": 2}
+    lowest, highest = (float(values.min()), float(values.max())) if len(values) else (1.0, 2.0)
+    ends = {"vmin": lowest, "vmax": highest}
     low, high = axis.limits
     if low is not None:
         ends = {"vmin": low, "vmax": max(ends["vmax"], low)}

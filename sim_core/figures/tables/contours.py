@@ -36,13 +36,13 @@ def with_contours(table: FigureTable) -> FigureTable:
     x = x_axis.scaled(factors[0].levels)
     y = rows_axis.scaled(factors[1].levels)
     levels = _levels(table)
-    lines = []
+    lines: list[list[tuple[float, ...]]] = []
     panels = arrangement.layout.codes[table.rows["cell"]][:, list(arrangement.panels)]
     for _, rows in table.rows.groupby(np.unique(panels, axis=0, return_inverse=True)[1]):
         generator = contour_generator(x, y, table.y_axis.scaled(table.grid_of(rows)))
         for level in levels:
             for corners in generator.lines(float(table.y_axis.scaled(level))):
-                across, down = np.transpose(corners)
+                across, down = np.asarray(corners, dtype=np.float64).T
                 places = zip(x_axis.unscaled(across), rows_axis.unscaled(down), strict=True)
                 lines.append(
                     [(rows["cell"].iloc[0], level, len(lines), *place) for place in places]

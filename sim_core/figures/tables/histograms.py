@@ -60,9 +60,9 @@ def histogram(subject: Subject, limits: tuple[float | None, float | None]) -> Fi
         on_axis = mark_values[np.isin(mark_values, values[has_place])]
         count, _ = np.histogram(x_axis.scaled(on_axis), scaled_edges)
         rows = subject.rows(np.full(len(count), cell), entry)
-        numbers = {"value": middles, "low": np.nan, "high": np.nan, "runs": n_runs}
-        bins = {"bin_low": edges[:-1], "bin_high": edges[1:], "count": count}
-        parts.append(rows.assign(**numbers, **bins, share=count / len(mark_values)))
+        rows = rows.assign(value=middles, low=np.nan, high=np.nan, runs=n_runs)
+        rows = rows.assign(bin_low=edges[:-1], bin_high=edges[1:], count=count)
+        parts.append(rows.assign(share=count / len(mark_values)))
     rows = pd.concat(parts, ignore_index=True)
     shares = rows["share"][rows["count"] > 0].to_numpy()
     y_axis = number_axis(f"share of the {noun}", shares, is_log="y" in subject.log)

@@ -108,6 +108,6 @@ def _values(table: FigureTable, name: str) -> Values:
         if name == "x" and arrangement.x is not None:
             parts.append(np.array(arrangement.layout.factors[arrangement.x].values)[rows["cell"]])
         else:
-            parts += [rows[column].explode() for column in columns if column in rows]
+            parts += [rows[column].explode().to_numpy() for column in columns if column in rows]
     values = drawable(np.concatenate(parts))
     return values[~np.isnan(values)]

@@ -193,7 +193,7 @@ class FigureTable:
         if self.contours is None:
             return frame
         # A corner has the facets of its panel, and its own place as the values of the two factors.
-        x, y, *_ = frame
+        x, y, *_ = map(str, frame)
         lines = self.contours.lines
         of_cells = (
             frame.set_index(rows["cell"]).loc[lines["cell"], :"outcome"].reset_index(drop=True)
