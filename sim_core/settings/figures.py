@@ -238,7 +238,7 @@ def drawings_in(section: Mapping[str, Any]) -> dict[str, tuple[Drawing, ...]]:
         is_log = figure.has_log if figure.kind == "ecdf" else axis in figure.log
         for name in figure.y:
             drawing = Drawing(
-                figure,
+                dict(figure),
                 name,
                 STEP if figure.is_over_steps else figure.x,
                 factors,

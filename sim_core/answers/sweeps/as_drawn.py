@@ -43,7 +43,7 @@ from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import conditions_of, in_words, selected
-from quorumlab.sim_core.settings.figures import ALONG_VALUES, MAPS, STEP
+from quorumlab.sim_core.settings.figures import ALONG_VALUES, MAPS, STEP, Figure
 from quorumlab.sim_core.settings.metrics.drawings import Drawing
 from quorumlab.sim_core.settings.metrics.outcomes import Statistic
 
@@ -150,7 +150,8 @@ class _Viewer:
     def _chart(self, drawing: Drawing, sweep: Sweep) -> Chart | None:
         """Return the roles in a figure, unless it shows no factor."""
         settings = self._settings
-        figure = panels_of(with_full_names(drawing.figure, settings), settings)[0]
+        figure = with_full_names(Figure.model_validate(drawing.fields), settings)
+        figure = panels_of(figure, settings)[0]
         taken = {*map(plain_name, (figure.x or "", *figure.color, *figure.facet))}
         names = (sweep.layout.factors[axis].name for axis in sweep.axes(*sweep.responses))
         free = (name for name in names if name not in taken)
@@ -172,18 +173,18 @@ class _Viewer:
         """Return a figure's points and their description, or all points if its own have no factor."""
         whole = self._sweep.layout, ""
         try:
-            labels = set(selected(self._settings, drawing.figure.where))
+            labels = set(selected(self._settings, drawing.fields["where"]))
         except UserError:  # the question is about another slice
             return whole
         points = [point for point in self._points if point.label in labels]
         if not 1 < len(points) < len(self._points):
             return whole
         layout = layout_of(points, is_sampled=self._question.is_sampled, among=self._points)
-        return (layout, in_words(conditions_of(drawing.figure.where))) if layout else whole
+        return (layout, in_words(conditions_of(drawing.fields["where"]))) if layout else whole
 
     def _column(self, column: Column, drawing: Drawing, layout: Layout) -> Column:
         """Return an outcome at the points of a layout, as a figure's estimates if possible."""
-        if drawing.estimator != "mean" or drawing.figure.relative_to:
+        if drawing.estimator != "mean" or drawing.fields["relative_to"]:
             column = self._estimates(column, drawing, layout) or _called_a_mean(column)
         labels = {*layout.labels, *layout.controls}
         points = {label: own for label, own in column.points.items() if label in labels}
@@ -199,7 +200,7 @@ class _Viewer:
         if drawing.estimator in ESTIMATES:
             words = f"{ESTIMATES[drawing.estimator]} of {words} over runs"
         controls: Mapping[str, str] = {}
-        if drawing.figure.relative_to:
+        if drawing.fields["relative_to"]:
             controls, note = self._controls(drawing, layout)
             words = f"{words}, {note}"
             if not controls:
@@ -209,9 +210,10 @@ class _Viewer:
 
     def _controls(self, drawing: Drawing, layout: Layout) -> tuple[dict[str, str], str]:
         """Return the control of each point, and their description. Empty unless each has one."""
+        figure = Figure.model_validate(drawing.fields)
         cells = range(len(layout.labels))
         try:
-            controls = controls_of(drawing.figure, layout, cells, self._points, self._settings)
+            controls = controls_of(figure, layout, cells, self._points, self._settings)
         except UserError:  # the controls lie outside the slice of the question
             return {}, ""
         pairs = set(zip(layout.labels, controls.labels, strict=True))

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
-
-if TYPE_CHECKING:
-    from quorumlab.sim_core.settings.figures import Figure
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 
 class Drawing(NamedTuple):
     """How a figure shows one result."""
 
-    figure: Figure
+    fields: Mapping[str, Any]
+    """The whole description of the figure."""
     y: str
     x: str | None
     factors: tuple[str, ...]
@@ -25,4 +24,4 @@ class Drawing(NamedTuple):
     @property
     def shows_means(self) -> bool:
         """Whether the figure has the means themselves."""
-        return self.estimator == "mean" and not self.figure.relative_to
+        return self.estimator == "mean" and not self.fields["relative_to"]
