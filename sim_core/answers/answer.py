@@ -162,9 +162,8 @@ def _mean(metric: str, interval: Interval, unit: str) -> Claim:
     if math.isinf(interval.mean):
         return Claim(f"{metric} is infinite on average, because some runs are")
     if interval.n == 1:
-        return Claim(
-            f"{metric} is {in_words(interval)} in its only {unit}, which gives no interval"
-        )
+        lack = ", which gives no interval" if interval.ci_low is None else ""
+        return Claim(f"{metric} is {in_words(interval)} in its only {unit}{lack}")
     low = interval.range_low
     high = interval.range_high
     if low is not None and high is not None and low != high:

@@ -67,6 +67,8 @@ class Column:
     withheld: Mapping[str, RunValues] = field(default_factory=dict)
     """The runs of the points that have no mean (`survivors.py`)."""
     is_binary: bool = False
+    n_trials: int | None = None
+    """The trials of each run, if `is_binary` and the metric is an event of `experiment.trials`."""
     has_chance: bool = False
     """Whether the replicates differ in anything, which shows that the seed has an effect."""
     is_exact: bool = False

@@ -61,6 +61,8 @@ class Comparison:
     """See `to_settle`."""
     family_size: int = 0
     """The number of tests that `p_adjusted` is adjusted for."""
+    n_trials: int | None = None
+    """See `Column.n_trials`."""
 
     @property
     def is_finding(self) -> bool:

@@ -123,4 +123,5 @@ def judged(
         is_shifted=is_shifted,
         replicates_to_settle=n_to_settle,
         family_size=family_size,
+        n_trials=column.n_trials,
     )

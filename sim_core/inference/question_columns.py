@@ -34,6 +34,7 @@ from quorumlab.sim_core.results.means.survivors import has_mean
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.results.records.run_warnings import are_copies
 from quorumlab.sim_core.results.runs import Runs
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, directed
@@ -94,6 +95,7 @@ def columns_of(
         if not outcome.is_minor
     }
     ended = EndedRuns(runs, labels)
+    trials = TrialNames(runs)
     with_courses = runs[runs.is_finished & runs.courses.astype(bool)]
     for metric in metrics:
         meaning = meanings.of(metric)
@@ -115,6 +117,7 @@ def columns_of(
             question.alpha,
             withheld=withheld,
             is_binary=is_binary and not is_exact,
+            n_trials=trials.n_counted(runs.finished, metric) if is_binary else None,
             has_chance=has_chance,
             is_exact=is_exact and metric not in RESOURCES and not measured,
             are_copies=are_identical and not (is_exact or metric in RESOURCES or measured),

@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.factors import (
@@ -53,7 +54,9 @@ from quorumlab.sim_core.results.outcomes.choice import suggestions
 from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.runs import Runs, positions
+from quorumlab.sim_core.results.trials import have_trials
 from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
+from quorumlab.sim_core.settings.spread_of_trials import NO_PERCENTILES
 from quorumlab.sim_core.text.messages import expect_known
 
 if TYPE_CHECKING:
@@ -247,6 +250,8 @@ def _percentiles(runs: Runs, columns: Sequence[Column], question: Question) -> I
     """Yield the percentiles of single runs. One run per draw is used, so they are independent."""
     if not question.percentiles:
         return
+    if have_trials(runs).any():
+        raise UserError(NO_PERCENTILES)
     draws = zip(runs.replicate.tolist(), runs.draw, strict=True)
     numbers = (replicate if draw is None else draw for replicate, draw in draws)
     of_draws = positions(zip(runs.label, numbers, runs.seed, strict=True))

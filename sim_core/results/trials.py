@@ -147,6 +147,12 @@ class TrialNames:
             return self._expanded(items["name"], defined) if items else name
         return Step(formula, {each: self._expanded(each, defined) for each in formula.operands})
 
+    def n_counted(self, runs: Runs, name: str) -> int | None:
+        """Return the fewest trials of a finished run, if the name is an event that each of them can have."""
+        if self.exact_ends(runs, name, 0.05) is None:
+            return None
+        return int(min(details[TRIALS]["n"] for details in runs.details))
+
     def exact_ends(self, point: Runs, name: str, alpha: float) -> tuple[float, float] | None:
         """Return the interval of a name with two values, over all trials of a point's finished runs.
 

@@ -11,7 +11,7 @@ validate them, so this package needs no Hydra.
 - `experiment` has `ExperimentConfig`, which lists all sections, and the small sections themselves.
 - `design` has designs, comparisons, stopping rules and searches.
 - `factors` has the ranges, lists and distributions from which their values come.
-- `after_end`, `calibrate`, `figures`, `ledger`, `metrics`, `outcomes`, `seeds`, `titles`,
+- `after_end`, `calibrate`, `figures`, `ledger`, `metrics`, `outcomes`, `seeds`, `spread_of_trials`, `titles`,
   `uncertainty`, `validation` and `within` have one topic each.
 
 The docstring of a field is its text in docs/reference/configuration.md and in Prefect's forms. After

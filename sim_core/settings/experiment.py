@@ -29,6 +29,11 @@ from quorumlab.sim_core.settings.metrics.meanings import Definition
 from quorumlab.sim_core.settings.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.settings.outcomes import Outcomes, definitions_in
 from quorumlab.sim_core.settings.seeds import Seeds
+from quorumlab.sim_core.settings.spread_of_trials import (
+    NO_PERCENTILES,
+    is_surely_of_trials,
+    refusal_of,
+)
 from quorumlab.sim_core.settings.thresholds import SECTION as THRESHOLDS
 from quorumlab.sim_core.settings.thresholds import Threshold, Thresholds
 from quorumlab.sim_core.settings.titles import SECTION as TITLES
@@ -471,7 +476,20 @@ class ExperimentConfig(ModelSettings):
                 "within needs a returned table, but with experiment.trials a function returns "
                 "scalars. Remove one of them"
             )
+        if self.comparison.percentiles:
+            raise ValueError(f"comparison.percentiles: {NO_PERCENTILES}")
+        for name, figure in self.named_figures.items():
+            if isinstance(figure, str) or not (refusal := refusal_of(figure)):
+                continue
+            if all(is_surely_of_trials(y, self.named_outcomes) for y in figure.y or self.outcomes):
+                raise ValueError(f"figures.{name}: {refusal}")
         return self
+
+    @property
+    def may_add_trials(self) -> bool:
+        """Whether the model is a plain function, and `experiment.trials` is not set yet."""
+        kind = getattr(getattr(self, "binding", None), "kind", None)
+        return kind == "function" and self.experiment.trials is None
 
     @property
     def row_columns(self) -> tuple[str, ...]:

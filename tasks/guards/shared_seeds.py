@@ -37,10 +37,11 @@ def expect_own_seeds_ahead(config: ExperimentConfig, plan: Plan) -> None:
     columns = config.uncertainty.columns()
     # The runs of such a study have different seeds, even if a point begins with one replicate.
     has_more = method_of(config).traits.is_adaptive or stored["design"].get("seed_per_point")
+    has_trials = (config.experiment.trials or 1) > 1  # they would share a seed as replicates do
     points = [
         PointSeeds(
             stored | point.settings,
-            max(len(runs), 2 if has_more else 1),
+            max(len(runs), 2 if has_more or has_trials else 1),
             lambda key: key in columns or is_factor(stored, key),
         )
         for point, runs in zip(plan.points, plan.runs.by_point, strict=True)

@@ -182,7 +182,7 @@ class _Dispatcher:
         plan: Plan,
     ) -> None:
         self._needs = needs
-        self._isolation = IsolationCost(session.note)
+        self._isolation = IsolationCost(session.note, may_have_trials=session.config.may_add_trials)
         self._session = session
         self._executor = executor
         self._orchestrator = orchestrator

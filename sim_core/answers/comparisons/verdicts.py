@@ -33,6 +33,7 @@ from quorumlab.sim_core.inference.verdicts import (
     direction_of,
     round_up,
 )
+from quorumlab.sim_core.results.events import unseen_share
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
 from quorumlab.sim_core.text.formatting import (
     apart,
@@ -244,6 +245,10 @@ def _predicate(comparison: Comparison, names: Names, source: str) -> str:
         return f"differs by {amount}, {both}but cannot be tested: {reason}"
     if verdict == Verdict.TOO_FEW and comparison.is_one_outcome:
         risk = percent(max(estimate.ci_high or 0.0, -(estimate.ci_low or 0.0)))
+        if comparison.n_trials:
+            n_trials = estimate.n * comparison.n_trials
+            units = f"{n_trials:,} trials of each"
+            risk = percent(unseen_share(n_trials))
         other = "a 0" if estimate.mean else "an event"
         return (
             f"is inconclusive: it is {plain(estimate.mean)} in all {units}, which only rules out "

@@ -39,6 +39,7 @@ from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infi
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.results.series.curves import series_behind
 from quorumlab.sim_core.results.series.steps import axes_of
+from quorumlab.sim_core.results.trials import TrialNames
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import factor_names, selected
 from quorumlab.sim_core.settings.figures import (
@@ -50,6 +51,7 @@ from quorumlab.sim_core.settings.figures import (
     Limits,
 )
 from quorumlab.sim_core.settings.metrics.of_figures import lists_in
+from quorumlab.sim_core.settings.spread_of_trials import refusal_of
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -165,6 +167,8 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
             "is computed from the settings alone. Draw it beside a result, and without "
             f"`facet: outcome`. The results are {some([*dict.fromkeys(source.outcomes)])}"
         )
+    if (refusal := refusal_of(figure)) and any(map(TrialNames(source.finished).expanded, results)):
+        raise UserError(refusal)
     names = [entry.name for entry in entries] if figure.kind in ALONG_VALUES else results
     of_lists = [name for name in names if lists_in(name)]
     results = [name for name in results if name not in of_lists]

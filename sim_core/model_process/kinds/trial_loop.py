@@ -5,7 +5,8 @@
 
 The rows become the table `trials`, and the mean of each numeric column is a metric of the run. A function
 without a seed parameter gets the seed through `random` and `numpy.random`. Each trial gets new lists,
-dictionaries and objects as its arguments, so that it gives what a single call gives by hand.
+dictionaries and objects as its arguments, so that it gives what a single call gives by hand. A default is
+shared, since it may be large, so the run fails if the trials change one.
 """
 
 from __future__ import annotations
@@ -13,13 +14,15 @@ from __future__ import annotations
 import dataclasses
 import importlib
 import math
+import zlib
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from numbers import Integral
+from numbers import Integral, Number
 from typing import Any
 
 from ..calling.adapters import Function
-from ..calling.arguments import arguments_for, make_object
+from ..calling.arguments import MAX_DEPTH, arguments_for, make_object
 from ..calling.seeds import SEED_TYPES, Seeds
 from ..messages import Request, Response
 from ..nested import with_values
@@ -62,6 +65,7 @@ def run_trials(adapter: Function, request: Request, generators: Seeds) -> Respon
     names = request["collect"]["names"], request["binding"]["names"]
     columns: Columns = {}
     has_unseeded = False
+    shared = _shared_arguments(adapter, request)
     for number, own in enumerate(zip(*seeds.values())):
         generators.start_trial(own, request)
         try:
@@ -70,6 +74,9 @@ def run_trials(adapter: Function, request: Request, generators: Seeds) -> Respon
             place = f"in trial {number} of the run, whose seed is {own[0]}"
             raise Unusable(f"{format_error(error)}\n  {place}") from error
         has_unseeded = has_unseeded or bool(generators.calls.n_unseeded)
+        if number == 0:
+            _expect_unchanged(shared)
+    _expect_unchanged(shared)
     return {**_response(columns, seeds), **generators.at_end(), "has_unseeded": has_unseeded}
 
 
@@ -105,6 +112,39 @@ def _caller(adapter: Function, request: Request) -> Callable[[Sequence[int]], An
             call = partial(adapter.factory, **keywords)  # ten times as fast
 
     return lambda seeds: call(**{path: make(seeds[place]) for path, place, make in places})
+
+
+def _shared_arguments(adapter: Function, request: Request) -> dict[str, tuple[Any, Any]]:
+    """Return each default, and each object of a module that is an argument, with its `_contents`."""
+    values = {name: each.default for name, each in adapter.parameters.items()}
+    values.update({name: each for name, each in request["classes"].items() if not callable(each)})
+    return {name: (value, _contents(value)) for name, value in values.items()}
+
+
+def _contents(value: Any, depth: int = MAX_DEPTH) -> Any:
+    """Return something that differs after a container or an array has been changed."""
+    if type(value) in PLAIN_TYPES or isinstance(value, (str, type)):
+        return value
+    if type(value).__name__ == "ndarray":
+        return zlib.crc32(value.tobytes())
+    parts: Mapping[Any, Any] | None = None
+    if isinstance(value, (list, tuple, set, deque)):
+        parts = dict(enumerate(value))
+    elif isinstance(value, dict) or dataclasses.is_dataclass(value):
+        parts = _parts_of(value)
+    if parts is None or depth == 0:
+        return value if isinstance(value, Number) else id(value)
+    return [(key, _contents(part, depth - 1)) for key, part in parts.items()]
+
+
+def _expect_unchanged(shared: Mapping[str, tuple[Any, Any]]) -> None:
+    for name, (value, before) in shared.items():
+        if [_contents(value)] != [before]:  # in a list, NaN equals itself
+            raise Unusable(
+                f"the function changes its argument {name}, which the trials of a run share, so each "
+                f"would start where the last has ended. Begin it with {name} = copy.deepcopy({name}). "
+                "If that is a cache, make it a global variable"
+            )
 
 
 def _maker(seed_type: str) -> Any:

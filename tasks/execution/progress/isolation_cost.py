@@ -21,13 +21,18 @@ NOTABLE_SECONDS = 20.0
 """No note is shown if isolation costs fewer seconds than this, summed over all workers."""
 NOTABLE_SHARE = 0.25
 N_LATEST = 25
+OF_TRIALS = (
+    ". A function that returns a few numbers can instead be called many times in each run, "
+    "with experiment.trials=N"
+)
 
 
 class IsolationCost:
     """Compares the isolation time of runs with the rest of their duration. Thread-safe."""
 
-    def __init__(self, note: Callable[[str], None]) -> None:
+    def __init__(self, note: Callable[[str], None], *, may_have_trials: bool = False) -> None:
         self._note = note
+        self._other_way = OF_TRIALS if may_have_trials else ""
         self._lock = threading.Lock()
         self._latest: deque[float] = deque(maxlen=N_LATEST)
         self._n_isolated = 0
@@ -54,8 +59,7 @@ class IsolationCost:
                 self._note(
                     f"starting each run afresh has taken {isolation:.0f} s so far, and the runs "
                     f"themselves {self._other_seconds:.1f} s. If they change no global state, "
-                    "set isolation=none. A function that returns a few numbers can instead be "
-                    "called many times in each run, with experiment.trials=N"
+                    f"set isolation=none{self._other_way}"
                 )
 
     def _add_imports(self, seconds: float, obstacle: str) -> None:

@@ -48,6 +48,21 @@ def fixed():
     return random.Random(42).random() + np.random.default_rng().random() // 2
 
 
+def seeded(chance=0.5):
+    random.seed(42)
+    return random.random() < chance
+
+
+def draws(deck=[1, 2, 3], seed=0):
+    deck.append(seed)
+    return len(deck)
+
+
+def counts(weights={"a": [0.5, float("nan")]}, tally=np.zeros(2), seed=0):
+    tally += seed % 50 == 0
+    return tally[0]
+
+
 def brittle(seed=0):
     return 1 / (seed % 7)
 
@@ -196,6 +211,51 @@ def test_a_fixed_seed_is_refused_or_varied_from_trial_to_trial(by_hand):
     assert is_checked(results)
 
 
+def test_a_fixed_seed_is_refused_with_one_replicate_too(by_hand):
+    with pytest.raises(UserError, match="fixed_seeds=vary"):
+        run("seeded", replicates=1)
+
+
+@pytest.mark.parametrize(("name", "argument"), [("draws", "deck"), ("counts", "tally")])
+def test_a_run_fails_if_its_trials_change_a_default(by_hand, name, argument):
+    assert f"changes its argument {argument}," in run(name, replicates=1).runs["error"][0]
+
+
+def test_the_spread_of_the_runs_is_not_given_for_that_of_the_trials(by_hand):
+    outcomes = {
+        "middle": "median(wait)",
+        "spread": "std(wait)",
+        "size": "wait ** 2",
+        "tail": "p95(wait)",
+    }
+    figure = "+figures={a: {y: tail, estimator: median}}"
+    results = run("queue", figure, parameters={"load": [1, 2]}, outcomes=outcomes)
+
+    waits = results.table("trials").groupby(["load", "replicate"])["wait"]
+    expected = waits.agg(
+        ["median", "std", lambda own: (own**2).mean(), lambda own: own.quantile(0.95)]
+    )
+    assert results.runs[list(outcomes)].to_numpy() == pytest.approx(expected.to_numpy())
+    with pytest.raises(UserError, match=r"y: median\(NAME\)"):
+        results.plot(y="wait", estimator="median")
+    with pytest.raises(UserError, match=r"p95\(NAME\)"):
+        results.percentiles(95)
+    results.plot(y="mean(wait)", errorbar="range")
+
+
+def test_the_answer_counts_the_trials_of_an_event(by_hand):
+    outcomes = {"never": "wait < 0", "late": "wait > 1"}
+
+    compared = run("queue", parameters={"load": [1, 2]}, outcomes={"never": "wait < 0"})
+    alone = run("queue", replicates=1, outcomes=outcomes)
+
+    bound = stats.binomtest(0, 600).proportion_ci().high
+    assert f"600 trials of each, which only rules out a chance above {100 * bound:.2f} %" in str(
+        compared.answer
+    )
+    assert "no interval" not in str(alone.answer)
+
+
 def test_runs_are_reused_only_with_the_same_number_of_trials(by_hand):
     ids = [
         set(run("queue", "check_seed=false", trials=trials, replicates=n).runs["run_id"])
@@ -235,6 +295,9 @@ def test_a_list_among_the_results_fails_the_first_trial(by_hand):
         ("Town", "simulation.steps=3", "not a plain function"),
         ("queue", "collect.file=out.csv", "collect.file has no effect"),
         ("queue", "experiment.seeds=[1,2,3]", "each trial gets its own"),
+        ("queue", "comparison.percentiles=[95]", r"such as p95\(NAME\)"),
+        ("queue", "+figures={a: {y: wait / 2, estimator: sd}}", r"figures.a: .* y: std\(NAME\)"),
+        ("queue", "+figures={a: {errorbar: range}}", "use kind: box"),
         ("queue", "within=[end]", "within needs a returned table"),
     ],
 )

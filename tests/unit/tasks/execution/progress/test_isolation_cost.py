@@ -6,9 +6,9 @@ from quorumlab.sim_core.runs.simulate import Resources
 from quorumlab.tasks.execution.progress.isolation_cost import IsolationCost
 
 
-def notes_of(model, isolations):
+def notes_of(model, isolations, **options):
     notes = []
-    cost = IsolationCost(notes.append)
+    cost = IsolationCost(notes.append, **options)
     for isolation in isolations:
         cost.add(Resources(model + isolation, 0, 0, isolation_seconds=isolation))
     return notes
@@ -19,6 +19,11 @@ def test_is_said_once_with_both_times():
     assert "22 s so far" in note
     assert "1.1 s" in note
     assert "isolation=none" in note
+    assert "experiment.trials" not in note
+
+
+def test_names_trials_only_if_the_model_can_have_them():
+    (note,) = notes_of(0.1, [2.0] * 100, may_have_trials=True)
     assert "experiment.trials" in note
 
 
