@@ -14,6 +14,7 @@ from __future__ import annotations
 import dataclasses
 import importlib
 import math
+import sys
 import zlib
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -23,6 +24,7 @@ from typing import Any
 
 from ..calling.adapters import Function
 from ..calling.arguments import MAX_DEPTH, arguments_for, make_object
+from ..calling.loading import is_own_module
 from ..calling.seeds import SEED_TYPES, Seeds
 from ..messages import Request, Response
 from ..nested import with_values
@@ -122,7 +124,7 @@ def _shared_arguments(adapter: Function, request: Request) -> dict[str, tuple[An
 
 
 def _contents(value: Any, depth: int = MAX_DEPTH) -> Any:
-    """Return something that differs after a container or an array has been changed."""
+    """Return something that differs after a container, an array or a user's object has been changed."""
     if type(value) in PLAIN_TYPES or isinstance(value, (str, type)):
         return value
     if type(value).__name__ == "ndarray":
@@ -132,6 +134,8 @@ def _contents(value: Any, depth: int = MAX_DEPTH) -> Any:
         parts = dict(enumerate(value))
     elif isinstance(value, dict) or dataclasses.is_dataclass(value):
         parts = _parts_of(value)
+    elif type(value).__module__ in sys.modules and is_own_module(type(value).__module__):
+        parts = getattr(value, "__dict__", None)
     if parts is None or depth == 0:
         return value if isinstance(value, Number) else id(value)
     return [(key, _contents(part, depth - 1)) for key, part in parts.items()]

@@ -63,6 +63,15 @@ def counts(weights={"a": [0.5, float("nan")]}, tally=np.zeros(2), seed=0):
     return tally[0]
 
 
+class Shelf:
+    stock = 100
+
+
+def sells(shelf=Shelf(), seed=0):
+    shelf.stock -= 1
+    return shelf.stock
+
+
 def brittle(seed=0):
     return 1 / (seed % 7)
 
@@ -216,7 +225,9 @@ def test_a_fixed_seed_is_refused_with_one_replicate_too(by_hand):
         run("seeded", replicates=1)
 
 
-@pytest.mark.parametrize(("name", "argument"), [("draws", "deck"), ("counts", "tally")])
+@pytest.mark.parametrize(
+    ("name", "argument"), [("draws", "deck"), ("counts", "tally"), ("sells", "shelf")]
+)
 def test_a_run_fails_if_its_trials_change_a_default(by_hand, name, argument):
     assert f"changes its argument {argument}," in run(name, replicates=1).runs["error"][0]
 
