@@ -23,7 +23,7 @@ import numpy as np
 from quorumlab.sim_core.inference.significance.holm import holm
 from quorumlab.sim_core.inference.sweeps.curves import VISIBLE, Curve, mean_curve
 from quorumlab.sim_core.inference.sweeps.effect import Mean
-from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES, TURNS, Shape
+from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES, TURNS, Shape, landmarks_of
 from quorumlab.sim_core.results.events import Values
 
 MAX_TESTED = 150
@@ -216,13 +216,10 @@ def _reversal(steepest: Curve, curves: Sequence[Curve]) -> Curve | None:
 
 def _landmarks(curve: Curve, shape: Shape) -> list[int]:
     """Return the indices of a curve's ends and turns, or those of the categories to quote."""
-    last = len(curve.codes) - 1
-    extremes = [curve.turn(Shape.DIPS), curve.turn(Shape.PEAKS)]
-    if not curve.factor.is_number:
-        return list(range(last + 1)) if last < MAX_CATEGORIES else extremes
-    if shape in MONOTONE_SHAPES:
-        return [0, last]
-    return sorted({0, last, *([curve.turn(shape)] if shape in TURNS else extremes)})
+    if curve.factor.is_number:
+        return landmarks_of(shape, curve.values)
+    is_few = len(curve.codes) <= MAX_CATEGORIES
+    return [*range(len(curve.codes))] if is_few else [*map(curve.turn, (Shape.DIPS, Shape.PEAKS))]
 
 
 def _means_at(curve: Curve, indices: Sequence[int]) -> tuple[Mean, ...]:

@@ -137,9 +137,8 @@ def _rises(means: Values) -> bool:
 
 
 def landmarks_of(shape: Shape, means: Values) -> list[int]:
-    """Return the indices of the means that show a shape."""
+    """Return the indices of a curve's ends and turns. Without a simple shape, both extremes count."""
     lowest = int(means.argmin())
     highest = int(means.argmax())
-    last = len(means) - 1
     turns = {Shape.RISES: [], Shape.FALLS: [], Shape.PEAKS: [highest], Shape.DIPS: [lowest]}
-    return [0, *turns[shape], last] if shape in turns else [lowest, highest]
+    return sorted({0, len(means) - 1, *turns.get(shape, [lowest, highest])})
