@@ -49,6 +49,9 @@ from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcom
 from quorumlab.sim_core.results.runs import Runs
 from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.settings.experiment import TimeConfig
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
+from quorumlab.sim_core.settings.metrics.names import own_name
+from quorumlab.sim_core.text.messages import joined
 
 if TYPE_CHECKING:  # slow to import
     from quorumlab.sim_core.figures.charts.views import Views
@@ -116,6 +119,13 @@ def of_slice(found: Findings, where: Where) -> Findings:
     return replace(found, answer=replace(found.answer, heading=heading), figures=figures)
 
 
+def on_clocks(meanings: Meanings) -> Iterator[str]:
+    """Yield the note that names the columns which were taken as time axes, if there are any."""
+    of_series = meanings.clocks.items()  # an index is named like `loss.step`
+    if clocks := dict.fromkeys(own_name(c).removeprefix(f"{name}.") for name, c in of_series):
+        yield f"The time axis is the model's {joined(clocks)}."
+
+
 def findings_of_points(
     labels: Sequence[str],
     runs: Runs,
@@ -139,7 +149,7 @@ def findings_of_points(
     glance = None
     if report is not None:
         answer = _with_settings(answer_of(report, MAX_STATEMENTS, Names(points)), points)
-        answer = replace(answer, notes=(*answer.notes, *meanings.notes))
+        answer = replace(answer, notes=(*answer.notes, *meanings.notes, *on_clocks(meanings)))
         told = [name for name, column in report.outcomes.columns.items() if column.is_told]
         in_table = [] if report.question.metrics else meanings.main(runs.names)
         answer = with_withheld_means(answer, runs, [*told, *in_table], is_sweep=report.is_sweep)

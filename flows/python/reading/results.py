@@ -52,7 +52,7 @@ if TYPE_CHECKING:
 
 def _given(**fields: Any) -> dict[str, Any]:
     """Return the fields of a description that have a value."""
-    given = {name: value for name, value in fields.items() if value or value is False}
+    given: dict[str, Any] = {name: each for name, each in fields.items() if each or each is False}
     return given | {n: conditions_of(given[n]) for n in ("where", "relative_to") if n in given}
 
 

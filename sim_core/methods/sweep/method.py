@@ -170,7 +170,9 @@ class SweepMethod(Method):
         )
         step = " at the last step" if report.outcomes.are_at_last_step else ""
         heading = f"What does the model give{step}?"
-        return replace(answer_of(report), heading=heading)
+        answer = answer_of(report)
+        notes = (*answer.notes, *on_clocks(results.all_runs.meanings))
+        return replace(answer, heading=heading, notes=notes)
 
     def _next_steps(self, so_far: History, report: Report | None) -> Iterator[NextStep]:
         if self.config.design.kind == "one_at_a_time":

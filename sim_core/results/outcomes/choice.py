@@ -80,7 +80,6 @@ from quorumlab.sim_core.settings.metrics.expressions import (
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import PREFIX, own_name, stored_name
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome, Statistic
-from quorumlab.sim_core.text.messages import joined
 
 Evaluate = Callable[[Sequence[str]], Mapping[str, Values]]
 """Returns the column of each of some expressions, omitting those that cannot be evaluated."""
@@ -413,9 +412,6 @@ class _Chooser:
             for each in late
         ):
             yield "A run that has ended counts with its final value in the mean of later steps."
-        of_series = self._meanings.clocks.items()  # an index is named like `loss.step`
-        if clocks := dict.fromkeys(own_name(c).removeprefix(f"{name}.") for name, c in of_series):
-            yield f"The time axis is the model's {joined(clocks)}."
 
     def _with_roles(self, outcomes: Sequence[Outcome], table: _Table) -> list[Outcome]:
         """Mark as minor the outcomes that repeat a setting or an earlier outcome, or are data."""

@@ -213,9 +213,12 @@ def test_single_curve_is_described_by_both_its_ends(model, x, more):
     assert re.search("(the last value of q|q at the last step) is 63", last)
 
 
-def test_answer_names_the_clock_that_it_took_as_the_time_axis():
+@pytest.mark.parametrize(
+    "more", ["points: {grid: ['parameters.a=1,2,3']}", "outcomes: {top: max(v)}"]
+)
+def test_answer_names_the_clock_that_it_took_as_the_time_axis(more):
     model = "def run(a=1, seed=0):\n    return [{'year': 2000 + k, 'v': a * k} for k in range(20)]"
-    study = "model: years.py:run\npoints: {grid: ['parameters.a=1,2,3']}"
+    study = f"model: years.py:run\n{more}"
     write({"years.py": model, "conf/study/years.yaml": study})
     done = attempt("+study=years", "experiment.name=years", "output.tables=true")
     assert "The time axis is the model's year." in done.out

@@ -59,9 +59,9 @@ def test_failed_runs_are_missing_but_future_ones_are_not(state, verdict):
 def test_events_get_the_exact_figures_of_scipy():
     a, b = np.repeat([1.0, 0.0], [8, 2]), np.repeat([1.0, 0.0], [3, 9])
     assert difference_of(a, b, is_paired=False).p == stats.fisher_exact([[8, 2], [3, 9]]).pvalue
-    found = interval(a.tolist())
+    found = interval(a.tolist(), event_size=1)
     assert (found.ci_low, found.ci_high) == pytest.approx(stats.binomtest(8, 10).proportion_ci())
-    assert in_words(interval([0.0] * 5)) == "0.000 [0, 0.522]"
+    assert in_words(interval([0.0] * 5, event_size=1)) == "0.000 [0, 0.522]"
 
 
 def test_interval_of_paired_events_covers_the_difference():
