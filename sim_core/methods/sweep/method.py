@@ -13,6 +13,7 @@ from quorumlab.sim_core.answers.findings import Findings, NextStep
 from quorumlab.sim_core.answers.of_points import (
     compared,
     findings_of_points,
+    on_clocks,
     of_slice,
     with_withheld_means,
 )
