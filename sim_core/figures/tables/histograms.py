@@ -54,6 +54,10 @@ def histogram(subject: Subject, limits: tuple[float | None, float | None]) -> Fi
     x_axis = values_axis(subject, values[has_place], is_log=is_log)
     scaled_edges = _edges(x_axis.scaled(values[has_place]))
     edges = x_axis.unscaled(scaled_edges)
+    if is_log and _are_too_fine(edges, values[has_place]):
+        powers = np.floor(np.log2(values[has_place]))
+        edges = 2 ** np.arange(powers.min(), powers.max() + 2)
+        scaled_edges = x_axis.scaled(edges)
     middles = x_axis.unscaled((scaled_edges[:-1] + scaled_edges[1:]) / 2)
     parts = []
     for cell, entry, mark_values, n_runs in marks:
@@ -79,6 +83,12 @@ def histogram(subject: Subject, limits: tuple[float | None, float | None]) -> Fi
         x_axis,
         shows_intervals=False,
     )
+
+
+def _are_too_fine(edges: Values, values: Values) -> bool:
+    """Return whether logarithmic bins would miss small counts, and bins that double would suffice."""
+    are_counts = (values == values.round()).all()
+    return bool(are_counts and edges[1] - edges[0] < 2 and values.max() >= 16 * values.min())
 
 
 def _edges(values: Values) -> Values:

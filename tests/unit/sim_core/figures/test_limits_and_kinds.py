@@ -115,6 +115,13 @@ def test_histograms_share_their_bins_and_count_every_run(drawn, log):
     assert curves["count"].sum().tolist() == [8, 8, 8]
 
 
+def test_logarithmic_bins_of_counts_show_no_false_gaps():
+    source = Source(runs_of(lambda seed, a: 1 + seed, grid(a=[1, 2]), 63))
+    (table,) = tables_of(Figure(y="y", kind="hist", log="x", where={"a": 1}), source)
+    rows = table.to_frame()
+    assert rows["bin_low"].tolist() == rows["count"].tolist() == [1, 2, 4, 8, 16, 32]
+
+
 def test_contours_of_a_plane_lie_where_it_has_their_level(drawn):
     axes, tables = drawn(x="a", color="b", y="plane", kind="contour", facet="rule")
     levels = [12, 14, 16, 18, 20, 22]
