@@ -230,7 +230,6 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
             else f"about {median_size:,} results a point"
         )
         yield f"An effect can hide in the noise of {runs}. Four times as many halve the noise."
-        yield from sentences.on_nearest(sweep)
     elif any(effect.p is not None for effect in first.shown):
         yield from on_few_replicates(
             [] if column.batch_sizes or column.is_binary else [median_size]

@@ -5,7 +5,7 @@ An example is `rises with dose where treated is true (from 60 at dose 0 to 100 a
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, NamedTuple
 
@@ -19,8 +19,6 @@ from quorumlab.sim_core.text.messages import joined
 MAX_LISTED = 4
 MAX_RANGES = 3
 WITHOUT_CHANGE = {Shape.NONE: "is level", Shape.UNCLEAR: "shows no clear trend"}
-RANKS = {False: ("most", "and least"), True: ("by the largest ratio", "and by the smallest")}
-"""By whether the axis is logarithmic."""
 type Place = tuple[Any, ...]
 """The values of the factors that name a curve."""
 
@@ -36,7 +34,8 @@ class CurveWords(NamedTuple):
     is_slight: bool = False
     is_average: bool = False
     """Whether the curves average over a factor that changes their shape."""
-    is_by_ratios: bool = False
+    measure: str = ""
+    """What ranks the curves, if the axis is logarithmic: `ratio`, or `difference` if it has zeros."""
 
     def predicate(self, groups: Sequence[CurveGroup]) -> Clauses:
         """Return what all groups of curves do."""
@@ -63,7 +62,9 @@ class CurveWords(NamedTuple):
             return (Clause(f"{verb} {self.where(group.members)} (for {example}, {means})"),)
         if len(group.members) < len(self.places):
             verb += f" {self.where(group.members)}"
-        opening, further = RANKS[self.is_by_ratios] if group.is_ranked else ("for example", "and")
+        opening, further = ("most", "and least") if group.is_ranked else ("for example", "and")
+        if group.is_ranked and self.measure:
+            opening, further = f"by the largest {self.measure}", "and by the smallest"
         quoted = [Clause(f"{opening} {self._at(first.where)} ({means})")]
         quoted += [
             Clause(f"{further} {self._at(quote.where)} ({self._means(quote, first)})")
@@ -112,8 +113,10 @@ class CurveWords(NamedTuple):
         return text
 
     def _at(self, place: Place) -> str:
-        pairs = zip(self.others, place, strict=True)
-        conditions = [f"{factor.short_name} is {factor.text(value)}" for factor, value in pairs]
+        return self._conditions({k: self.others[k].text(value) for k, value in enumerate(place)})
+
+    def _conditions(self, values: Mapping[int, str]) -> str:
+        conditions = [f"{self.others[k].short_name} is {text}" for k, text in values.items()]
         return f"where {joined(conditions, limit=len(conditions))}" if conditions else ""
 
     def where(self, members: Collection[Place]) -> str:
@@ -130,8 +133,7 @@ class CurveWords(NamedTuple):
                 needed = fewer
         values = {k: levels_in_words(self.others[k], allowed[k]) for k in needed}
         if is_enough(needed) and all(values.values()):
-            conditions = [f"{self.others[k].short_name} is {text}" for k, text in values.items()]
-            return f"where {' and '.join(conditions)}"
+            return self._conditions(values)
         noun = "combinations" if self.others[1:] else "values"
         names = some([factor.short_name for factor in self.others])
         return f"for {len(members):,} of the {len(self.places):,} {noun} of {names}"

@@ -14,12 +14,13 @@ import numpy as np
 
 from quorumlab.sim_core.answers.statements import Clause, Clauses, followed, preceded, separated
 from quorumlab.sim_core.answers.sweeps.as_drawn import usual_chart
-from quorumlab.sim_core.answers.sweeps.clauses import CurveWords, levels_in_words
+from quorumlab.sim_core.answers.sweeps.clauses import CurveWords, Place, levels_in_words
 from quorumlab.sim_core.inference.sweeps.curve_groups import MAX_TESTED, CurveGroup, Grouping
 from quorumlab.sim_core.inference.sweeps.curves import Chart, Curve, curves_of
 from quorumlab.sim_core.inference.sweeps.effect import View
-from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES
+from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES, Shape
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
+from quorumlab.sim_core.text.formatting import some
 
 MAX_BEST = 5
 """With more different best values, only those of the first and the last curve are named."""
@@ -37,7 +38,7 @@ class Description(NamedTuple):
 
 
 def descriptions_of(view: View, names: list[str]) -> dict[str, Description | None]:
-    """Return the description of each named factor, or None if no figure has curves along it."""
+    """Return the description of each named factor, or None if no figure shows its effect."""
     axes: dict[str, tuple[Chart, int] | None] = {}
     for name in names:
         found = _axis_of(view, name)
@@ -49,8 +50,8 @@ def descriptions_of(view: View, names: list[str]) -> dict[str, Description | Non
     full = [name for name, (chart, axis) in drawn.items() if axis == chart.roles[0]]
     full = full or list(drawn)[:1]
     return {
-        name: _described(view, name, *drawn[name], is_full=name in full) if name in drawn else None
-        for name in axes
+        name: found and _described(view, name, *found, is_full=name in full)
+        for name, found in axes.items()
     }
 
 
@@ -78,7 +79,15 @@ def _axis_of(view: View, name: str) -> tuple[Chart, int] | None:
     return (chart, chart.roles[0]) if has_curves else None
 
 
-def _described(view: View, name: str, chart: Chart, axis: int, *, is_full: bool) -> Description:
+def _partners(view: View, name: str) -> list[str]:
+    """Return the factors that change the effect of a factor."""
+    pairs = (effect.factors for effect in view.response.shown if name in effect.factors)
+    return [other for pair in pairs for other in pair if other != name]
+
+
+def _described(
+    view: View, name: str, chart: Chart, axis: int, *, is_full: bool
+) -> Description | None:
     response = view.response
     assert response.surface is not None
     factors = chart.layout.factors
@@ -87,23 +96,25 @@ def _described(view: View, name: str, chart: Chart, axis: int, *, is_full: bool)
     averaged = [factors[hidden] for hidden in chart.averaged if factors[hidden].name not in idle]
     curves = curves_of(response.surface, chart, axis, others)
     own = response.effects[view.sweep.layout.axis(name)]
-    partners = {other for e in response.shown if name in e.factors for other in e.factors} - {name}
+    partners = set(_partners(view, name))
     hidden_partners = partners & {factor.name for factor in averaged}
+    has_effect = own.is_shown or own.unconfirmed is not None
+    if partners == hidden_partners and not has_effect:  # the effects cancel in the drawn means
+        return None
     ranks = np.arange(len(factors[axis].levels), dtype=np.float64)
     positions = chart.positions if axis == chart.roles[0] else ranks
+    interacts = partners != hidden_partners
     grouping = Grouping(
-        response.column.alpha,
-        has_effect=own.is_shown or own.unconfirmed is not None,
-        interacts=bool(partners - hidden_partners),
-        positions=positions if is_full else None,
+        response.column.alpha, has_effect, interacts, positions if is_full else None
     )
+    measure = "difference" if response.column.drawing and response.column.drawing.is_log else ""
     words = CurveWords(
         factors[axis],
         [factors[other] for other in others],
         {curve.where for curve in curves},
         is_slight=own.is_small and not partners,
         is_average=bool(hidden_partners),
-        is_by_ratios=response.surface.is_drawn_by_ratios,
+        measure="ratio" if response.surface.is_drawn_by_ratios else measure,
     )
     names = [factor.short_name for factor in averaged]
     return Description(words, curves, grouping.groups(curves), is_full, names)
@@ -111,37 +122,49 @@ def _described(view: View, name: str, chart: Chart, axis: int, *, is_full: bool)
 
 def predicate_of(view: View, name: str, description: Description | None) -> Clauses:
     """Return what the outcome does along a factor."""
-    factor = view.sweep.layout.factor(name)
-    effect = view.response.effects[view.sweep.layout.axis(name)]
+    layout = view.sweep.layout
+    effect = view.response.effects[layout.axis(name)]
+    partners = some([*map(layout.short_name, _partners(view, name))])
     shape = effect.unconfirmed or effect.shape
     if description is not None:
         clauses = description.words.predicate(description.groups)
     elif shape in MONOTONE_SHAPES:
-        clauses = (Clause(f"{shape} with {factor.short_name} on average"),)
+        clauses = (Clause(f"{shape} with {layout.short_name(name)} on average"),)
     else:
-        clauses = (Clause(f"depends on {factor.short_name}"),)
+        how = partners and f" in a way that changes with {partners}"
+        clauses = (Clause(f"depends on {layout.short_name(name)}{how}"),)
     return followed(clauses, ", unconfirmed") if effect.unconfirmed else clauses
 
 
 def on_best_values(view: View, descriptions: dict[str, Description | None]) -> Iterator[Clauses]:
-    """Yield the best place of each of several curves, unless they all rise or all fall."""
+    """Yield the best place of each curve, unless their common rise or fall implies it."""
     column = view.response.column
-    for found in filter(None, descriptions.values()):
-        words, curves, groups, is_full, _ = found
-        is_implied = len(groups) == 1 and groups[0].shape in MONOTONE_SHAPES
-        if is_implied or not is_full or not 1 < len(words.places) <= MAX_TESTED:
+    for words, curves, groups, is_full, _ in filter(None, descriptions.values()):
+        has_own_best = view.where or len(words.places) > 1  # or else the ranking names it
+        if not (is_full and has_own_best) or len(curves) > MAX_TESTED:
             continue
-        by_best: dict[tuple[Any, ...], list[tuple[Any, ...]]] = {}
-        for curve in curves:
-            by_best.setdefault(curve.best(column.sign, column.alpha), []).append(curve.where)
-        best = list(by_best.items())
-        parts: list[Clauses] = []
-        for levels, places in best if len(best) <= MAX_BEST else (best[0], best[-1]):
-            values = levels_in_words(words.factor, levels)
-            name = words.factor.short_name
-            place = f"at {name} {values}" if values else f"at one of {len(levels)} values of {name}"
-            parts.append((Clause(f"{place} {words.where(places)}"),))
-        if parts[1:]:
-            parts[-1] = preceded("and", parts[-1])
-        subject = f"{as_subject(view.lead)} is {'highest' if column.sign > 0 else 'lowest'}"
-        yield preceded(subject, separated(parts, ","))
+        bests = {curve: curve.best(column.sign, column.alpha) for curve in curves}
+        end = -1 if (groups[0].shape == Shape.RISES) == (column.sign > 0) else 0
+        is_at_end = all(curve.level(end) in levels for curve, levels in bests.items())
+        if is_at_end and len(groups) == 1 and groups[0].shape in MONOTONE_SHAPES:
+            continue
+        places: dict[str, list[Place]] = {}
+        for curve, levels in bests.items():
+            places.setdefault(_best_in_words(curve, levels), []).append(curve.where)
+        texts = [f"{best} {words.where(own)}".strip() for best, own in places.items()]
+        *earlier, last = texts if len(texts) <= MAX_BEST else (texts[0], texts[-1])
+        parts = [*earlier, f"and {last}" if earlier else last]
+        if len(curves[0].surface.cells) < len(set(view.sweep.layout.labels)):
+            parts.append("among the points with a finite mean")
+        verb = f"is {'highest' if column.sign > 0 else 'lowest'}"
+        verb += " on average" if words.is_average else ""
+        clauses = separated([(Clause(part),) for part in parts], ",")
+        yield preceded(f"{as_subject(view.lead)} {verb}", clauses)
+
+
+def _best_in_words(curve: Curve, levels: tuple[Any, ...]) -> str:
+    name = curve.factor.short_name
+    if len(levels) == len(curve.codes):
+        return f"at no clear value of {name}"
+    values = levels_in_words(curve.factor, levels)
+    return f"at {name} {values}" if values else f"at one of {len(levels)} values of {name}"

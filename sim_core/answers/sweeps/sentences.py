@@ -23,28 +23,20 @@ from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES, TURNS, Shape
 from quorumlab.sim_core.results.courses import Pattern
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, as_subject
-from quorumlab.sim_core.text.formatting import (
-    distinct,
-    first_few,
-    percent,
-    plain,
-    probability,
-    some,
-)
+from quorumlab.sim_core.text.formatting import distinct, first_few, percent, plain, some
 from quorumlab.sim_core.text.messages import counted, joined
 
 MAX_CLAUSES = 4
 NOTABLE = 0.01
 """A sentence on a sample leaves out interactions with a smaller share of the variance."""
 POOR_FIT = 0.5
-NEAR = 4
-"""An effect is nearly a finding if its p-value is below this multiple of the significance level."""
 
 
 def described(view: View) -> dict[str, Description | None]:
-    """Return the curves along the factors of a grid that have the largest effects."""
-    is_grid = view.response.surface is not None
-    return descriptions_of(view, _strongest_first(view)[:MAX_CLAUSES]) if is_grid else {}
+    """Return the curves along the strongest factors of a grid, and along each horizontal axis."""
+    across = {chart.layout.factors[chart.roles[0]].name for chart in view.charts}
+    names = _strongest_first(view) if view.response.surface else []
+    return descriptions_of(view, [n for n in names if n in (*names[:MAX_CLAUSES], *across)])
 
 
 def _strongest_first(view: View) -> list[str]:
@@ -71,8 +63,8 @@ def on_view(view: View, descriptions: dict[str, Description | None], when: str =
     if not layout.is_grid:
         names = [name for name in names if response.effects[layout.axis(name)].means]
         predicates = [(Clause(words),) for words in _of_sample(layout, response, names)]
-    if weaker := list(map(layout.short_name, names[MAX_CLAUSES:])):
-        predicates.append((Clause(f"depends less on {some(weaker)}"),))
+    if weaker := [layout.short_name(n) for n in names[MAX_CLAUSES:] if n not in descriptions]:
+        predicates.append((Clause(f"also depends on {some(weaker)}"),))
     first, *later = predicates or [(Clause(_without_effects(response)),)]
     subject = f"{as_subject(view.lead)}{when}"
     groups = [preceded(subject, first), *(preceded("it", clauses) for clauses in later)]
@@ -256,23 +248,6 @@ def _constant(response: Response) -> str:
     has_changed = any(course.pattern != Pattern.CONSTANT for course in courses)
     text = f"{response.metric} = {response.constant:.6g}"
     return f"{text} at the end" if has_changed else text
-
-
-def on_nearest(sweep: Sweep) -> Iterator[str]:
-    """Name the effect that is nearest to a finding, as a hint of what more runs may show."""
-    tested = [
-        (effect.p_holm, response, effect)
-        for response in sweep.responses
-        for effect in response.effects
-        if effect.p_holm is not None
-    ]
-    for p, response, effect in sorted(tested, key=lambda test: test[0])[:1]:
-        if response.column.alpha <= p < NEAR * response.column.alpha:
-            factors = " and ".join(map(sweep.layout.short_name, effect.factors))
-            yield (
-                f"The effect of {factors} on {response.metric} comes nearest to a finding "
-                f"({probability(p)}, allowing for the other tests)."
-            )
 
 
 def on_fit(response: Response) -> Iterator[str]:

@@ -194,10 +194,10 @@ class _Tests:
         self._is_exact = column.is_exact or column.are_copies
         self._is_single = self._sizes.min() == 1 and not self._is_exact
         values = self._means.values
-        is_log = column.drawing.is_log if column.drawing else None
-        has_log_axis = bool(is_log and values.min() > 0)
+        self._is_log = column.drawing.is_log if column.drawing else None
+        has_log_axis = bool(self._is_log and values.min() > 0)
         is_by_ratios = has_log_axis or (
-            is_log is None and spans_powers_of_ten(values, self._samples)
+            self._is_log is None and spans_powers_of_ten(values, self._samples)
         )
         has_large_means = are_apart(self._samples, APART)
         if self._is_single:
@@ -222,7 +222,7 @@ class _Tests:
         margin = self._margin_of(value * self._scale)
         if self._column.is_binary:
             margin -= MISSED_EVENTS / self._sizes.min() / self._scale
-        return min(margin, value / 10) if self.surface.is_by_ratios else margin
+        return min(margin, value / 10) if self._is_log or self.surface.is_by_ratios else margin
 
     def effect(self, term: Term) -> FactorEffect:
         effect = self._tested(term)

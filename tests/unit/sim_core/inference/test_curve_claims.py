@@ -8,6 +8,7 @@ import pytest
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.comparisons.tradeoffs import of_tradeoff
 from quorumlab.sim_core.answers.names import PLAIN
+from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from tests.support.statistics.claims import rates
 from tests.support.statistics.sweeps import grid, report_of, report_with_figure, runs_of
 
@@ -153,6 +154,60 @@ def test_best_place_names_the_values_that_are_as_good():
         lambda a, b: b - abs(a - 2.5), 0.01, figure, metrics=("y:higher",), a=FIVE, b=[1, 2]
     )
     assert said[1] == "y is highest at a 2 or 3 where b is 1 or 2"
+
+
+def best_places(model, figure=None):
+    runs = runs_of(lambda k, a, b: model(a, b), grid(a=FIVE, b=[0, 1]))
+    report = report_with_figure(runs, figure or {"x": "a", "color": "b"}, metrics=("y:lower",))
+    return [text for text in answer_of(report).texts if "is lowest" in text]
+
+
+def test_falling_curves_get_their_best_place_unless_it_is_their_end():
+    assert best_places(lambda a, b: 100 / a + b) == []
+    assert best_places(lambda a, b: [100, 50, 10, 11, 13][a - 1] + b) == [
+        "y is lowest at a 3 where b is 0 or 1"
+    ]
+
+
+def test_curve_of_a_slice_gets_its_own_best_place():
+    figure = {"x": "a", "where": {"b": 1}}
+    assert best_places(lambda a, b: (a - 2 - b) ** 2 + b, figure) == [
+        "where b is 1, y is lowest at a 3"
+    ]
+
+
+def test_level_curve_has_no_best_place():
+    assert best_places(lambda a, b: 10 + b * (a - 2) ** 2) == [
+        "y is lowest at no clear value of a where b is 0, and at a 2 where b is 1"
+    ]
+
+
+def test_best_place_says_that_a_better_point_may_have_failed():
+    (found,) = best_places(lambda a, b: None if b and a > 2 else (a - 4) ** 2 + b)
+    assert found.endswith("at a 2 where b is 1, among the points with a finite mean")
+
+
+def test_effects_that_cancel_in_the_figure_are_not_quoted_from_its_noise():
+    (found,) = texts(lambda a, b: 50 + 5 * a * b, 0.1, {"x": "a"}, a=FIVE, b=[-1, 1])
+    assert found == "y rises with b on average; it depends on a in a way that changes with b"
+
+
+def test_horizontal_axis_is_described_although_four_factors_are_stronger():
+    def total(a, b, c, d, e, f):
+        return a + 10 * (b + 2 * (c + d + e + f))
+
+    found, *_ = texts(total, 0, {"x": "a"}, a=[0, 1, 2], **dict.fromkeys("bcdef", (0, 1)))
+    assert "with a (from 45.0 at a 0 to 47.0 at 2); it also depends on b" in found
+
+
+def test_zero_on_a_logarithmic_axis_does_not_make_steep_curves_flat():
+    rates = [[0.3, 0.2, 0.1, 0.05, 0], [4e-3, 1e-4, 1e-5, 1e-6, 1e-7]]
+    runs = runs_of(lambda _, a, b: rates[b][a], grid(a=range(5), b=[0, 1]))
+    figure = {"x": "a", "color": "b", "log": "y"}
+    report = report_with_figure(runs, figure, smallest=SmallestEffect(absolute={"y": 0.01}))
+    found = answer_of(report).texts[0]
+    assert "falls with a, by the largest difference where b is 0" in found
+    assert "level" not in found
 
 
 def test_single_runs_are_described_and_said_once_to_be_untested():
