@@ -90,7 +90,7 @@ def test_no_other_setting_is_in_the_run_key():
         section = getattr(base, group)
         changes = one_change_each(section) if isinstance(section, BaseModel) else []
         for name, changed in changes:
-            if group == "experiment" and name in ("seeds", "keep_old"):  # both are refused
+            if group == "experiment" and name in ("seeds", "keep_old", "trials"):  # all are refused
                 continue
             config = base.with_settings({group: changed})
             assert run_key(config, 1, 0) == run_key(config.model_part(), 1, 0) == key, name
