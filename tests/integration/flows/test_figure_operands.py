@@ -70,7 +70,7 @@ def test_each_pools_the_items_of_all_runs(results):
     [
         ({"y": "waits", "kind": "ecdf"}, r"each\(waits\).*mean\(waits\).*last\(waits\)"),
         ({"y": "waits / 60", "kind": "box"}, "waits is a list in each run"),
-        ({"y": "each(waits)"}, "only be the y of kind: box or ecdf"),
+        ({"y": "each(waits)"}, "only be the y of kind: box, ecdf or hist"),
         ({"y": "each(wait)", "kind": "box"}, "did you mean waits"),
         ({"y": "each(waits) - each(gain)", "kind": "box"}, "differ in length"),
         ({"x": "step % 2", "y": "gain", "color": "size"}, "must rise at every step"),

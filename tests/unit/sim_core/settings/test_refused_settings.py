@@ -29,7 +29,7 @@ REFUSALS = {
     "figures: {f: {kind: shares, color: a}}": "kind: shares does not support color",
     "figures: {f: {kind: box, y: [a, b]}}": "kind: box draws one y",
     "figures: {f: {kind: ecdf, estimator: median}}": "kind: ecdf has no estimator",
-    "figures: {f: {kind: heatmap, errorbar: sd}}": "a heat map has no room for an errorbar",
+    "figures: {f: {kind: heatmap, errorbar: sd}}": "kind: heatmap has no room for an errorbar",
     "figures: {f: {kind: runs, estimator: sd}}": "do not belong on the axis of estimator: sd",
     "outcomes: {peak: '`max(ill` + 1'}": "cannot read 'max(ill'",
     "outcomes: {twice: 2 * peak, peak: max(ill)}": "twice uses peak. Put peak before twice",
