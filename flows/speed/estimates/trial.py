@@ -128,9 +128,8 @@ class _Observer:
 def warm_up(spec: RunSpec, binder: Binder) -> None:
     """Load or compile a model before it is timed, because a worker does that work only once."""
     binder.check(spec.config)
-    if Project.of(spec.model).may_return_tables:  # these imports take as long as ten short runs
-        import quorumlab.sim_core.runs.records.arrow
-        import quorumlab.sim_core.user_models.running.run  # noqa: F401
+    if Project.of(spec.model).may_return_tables:  # this import takes as long as many short runs
+        import quorumlab.sim_core.runs.records.arrow  # noqa: F401
     if Rehearsing.of(spec.model).is_first_step_slow:
         simulation = spec.model.start(spec.config, [Replicate(spec.seed, 0)], ExecutionOptions())
         simulation.advance(1, lambda _: None)

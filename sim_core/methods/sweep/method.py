@@ -13,8 +13,8 @@ from quorumlab.sim_core.answers.findings import Findings, NextStep
 from quorumlab.sim_core.answers.of_points import (
     compared,
     findings_of_points,
-    on_clocks,
     of_slice,
+    on_clocks,
     with_withheld_means,
 )
 from quorumlab.sim_core.answers.point_tables import main_means
