@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from itertools import product
+from itertools import compress, product
 from pathlib import Path
 
 import pytest
@@ -265,7 +265,12 @@ def test_interrupted_experiments_go_on_from_their_checkpoints_or_start_over(used
         said = used.call("resume", "town-halted")
         assert ("starts over" in said) != goes_on
         compared = results if release == NEWEST else numbers
-        assert differences(read("town-halted"), compared(resumed["town-halted"])) == {}
+        found = read("town-halted")
+        if not goes_on:  # new runs begin with the initial state, as step 0
+            numbered = found["steps"]["step"]
+            later = {k: list(compress(own, numbered)) for k, own in found["steps"].items()}
+            found["steps"] = later | {"step": [step - 1 for step in later["step"]]}
+        assert differences(found, compared(resumed["town-halted"])) == {}
 
 
 @pytest.mark.nightly
